@@ -141,10 +141,7 @@ func TestRunScriptFailures(t *testing.T) {
 	const train = "format: imagefolder\ntrain: cd {results}; "
 	const outcomes = `printf 'example,correct\na,true\n' > outcomes.csv; `
 	for settings, want := range map[string]string{
-		scriptGenerator + train + "true":                                                       "left 0 files that match outcomes.*",
-		scriptGenerator + train + `printf 'a,b\nx,y\n' > outcomes.csv`:                         "Give them Hone's names in hone.yaml",
 		scriptGenerator + train + outcomes + `printf 'sample,score\ncat.png,1\n' > scores.csv`: `line 2: the sample "cat.png" is no file of {data}`,
-		scriptGenerator + train + outcomes + "echo a,false >> outcomes.csv":                    `line 3: the example "a" is repeated`,
 		"generator: echo {seed} > {dir}/a.txt\n" + train + outcomes:                            "the files are a.txt",
 		"generator: echo {size} > {dir}/a.txt\n" + train + outcomes:                            "unknown placeholder {size}",
 		scriptGenerator + train + outcomes + "false | tee log":                                 "failed with exit status 1",

@@ -1,0 +1,76 @@
+package trainer
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hone/api"
+	"hone/dataio/export"
+	"hone/runner/project"
+	"hone/runner/project/foldertest"
+)
+
+// training is a call of a project's script.
+type training struct {
+	// tasks is that key of space.yaml, and keys has further lines of hone.yaml.
+	tasks, keys string
+	// results has the files that the script has left in {results}.
+	results map[string]string
+}
+
+// post posts the results to a server without datasets. It returns the outcomes that the server got, and the notes for the user.
+func (c training) post(t *testing.T) (outcomes []map[string]any, notes string, err error) {
+	t.Helper()
+	foldertest.EnterEmptyProject(t)
+	foldertest.AppendTo(t, "space.yaml", "name: s\nfactors: [{name: kind, levels: [big_cat, dog]}]\ntasks: ["+c.tasks+"]")
+	foldertest.AppendTo(t, "campaign.yaml", "{name: c, space: s, generator: g, samples: 8, rounds: 2, quota_by: kind}")
+	foldertest.AppendTo(t, "hone.yaml", "train: fit {data} {results}\nformat: jsonl\n"+c.keys)
+	for name, content := range c.results {
+		foldertest.AppendTo(t, filepath.Join("results", name), content)
+	}
+	p, err := project.Open(".")
+	foldertest.Must(t, err)
+
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			http.NotFound(w, r)
+			return
+		}
+		for rows := json.NewDecoder(r.Body); strings.HasSuffix(r.URL.Path, "/outcomes") && rows.More(); {
+			var outcome map[string]any
+			if err := rows.Decode(&outcome); err != nil {
+				t.Error(err)
+				break
+			}
+			outcomes = append(outcomes, outcome)
+		}
+		_, _ = io.WriteString(w, "{}")
+	}))
+
+	var printed strings.Builder
+	runner := &Runner{Project: p, Client: api.New(server.URL), Stderr: &printed}
+	runner.Warn = runner.printWarning
+	results := scriptResults{Runner: runner, resultsDir: "results", dataFolder: new(export.Folder), modelLine: "c", modelVersion: "1"}
+	err = results.post(t.Context(), "c@1")
+	server.Close() // waits for the handler
+	return outcomes, printed.String(), err
+}
+
+func TestUnusableResultsAreRejectedWithTheirCause(t *testing.T) {
+	for want, results := range map[string]map[string]string{
+		"left 0 files that match outcomes.*":  {outputFile: ""},
+		"Give them Hone's names in hone.yaml": {"outcomes.csv": "a,b\nx,y\n"},
+		`line 3: the example "a" is repeated`: {"outcomes.csv": "example,correct\na,true\na,false\n"},
+	} {
+		outcomes, _, err := training{results: results}.post(t)
+
+		if err == nil || !strings.Contains(err.Error(), want) || len(outcomes) > 0 {
+			t.Errorf("got the outcomes %v and the error %v, want only an error with %q", outcomes, err, want)
+		}
+	}
+}
