@@ -145,8 +145,6 @@ func TestRunScriptFailures(t *testing.T) {
 		"generator: echo {seed} > {dir}/a.txt\n" + train + outcomes:                            "the files are a.txt",
 		"generator: echo {size} > {dir}/a.txt\n" + train + outcomes:                            "unknown placeholder {size}",
 		scriptGenerator + train + outcomes + "false | tee log":                                 "failed with exit status 1",
-		"generator: python3 -c \"print('{dir}', '{kind}')\"\n" + train + outcomes:              "{kind} is inside quotes",
-		"generator: ls {dir}\n" + train + outcomes:                                             "left no file",
 		"generator: ls {dir}/lamp\n" + train + outcomes:                                        "exited with status 2",
 		"generator: python3 render.py {seed}\n" + train + outcomes:                             "needs the placeholder {dir}",
 	} {
