@@ -62,40 +62,18 @@ func logProject(t *testing.T, keys string, files map[string]string) string {
 func TestRunTakesTheLastEvaluationOfATrainersLog(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
-	for trainer, c := range map[string]struct {
-		keys  string
-		files map[string]string
-	}{
-		"MMEngine": {
-			"outcomes: {test: '*/vis_data/scalars.json'}\nrename: {accuracy/top1: score}",
-			map[string]string{"logs/20260101_120000/vis_data/scalars.json": `{"lr": 0.1, "loss": NaN, "time": 0.2, "step": 10}
+	const logOfMMEngine = `{"lr": 0.1, "loss": NaN, "time": 0.2, "step": 10}
 {"accuracy/top1": 0.9, "time": 0.1, "step": 1}
 {"accuracy/top1": 0.75, "time": 0.1, "step": 2}
 {"lr": 0.1, "loss": 0.4, "time": 0.2, "step": 30}
-`},
-		},
-		"Hugging Face": {
-			"outcomes: {test: 'checkpoint-*/trainer_state.json'}\nrename: {eval_score: score}",
-			map[string]string{
-				"logs/checkpoint-90/trainer_state.json": `{"log_history": [{"eval_score": 0.1, "step": 90}]}`,
-				"logs/checkpoint-180/trainer_state.json": `{"best_metric": null, "log_history": [
-					{"eval_score": NaN, "step": 90}, {"eval_score": 0.75, "eval_loss": 1, "step": 180}, {"loss": 0.3, "step": 180}]}`,
-			},
-		},
-		"Keras": {
-			"rename: {val_score: score}",
-			map[string]string{"logs/outcomes.csv": "epoch,Score,val_score\r\n0,0.5,NA\r\n1,0.8,0.75\r\n2,0.9,NA\r\n"},
-		},
-	} {
-		t.Run(trainer, func(t *testing.T) {
-			t.Parallel()
+`
+	const keys = "outcomes: {test: '*/vis_data/scalars.json'}\nrename: {accuracy/top1: score}"
+	dir := logProject(t, keys, map[string]string{"logs/20260101_120000/vis_data/scalars.json": logOfMMEngine})
 
-			result, stderr := verdictOf(t, logProject(t, c.keys, c.files))
+	result, stderr := verdictOf(t, dir)
 
-			if result.Accuracy != 0.75 || strings.Contains(stderr, "--rename") {
-				t.Errorf("got %v\n%s", result.Accuracy, stderr)
-			}
-		})
+	if result.Accuracy != 0.75 || strings.Contains(stderr, "--rename") {
+		t.Errorf("got %v\n%s", result.Accuracy, stderr)
 	}
 }
 

@@ -74,3 +74,31 @@ func TestUnusableResultsAreRejectedWithTheirCause(t *testing.T) {
 		}
 	}
 }
+
+func TestATrainersLogGivesItsLastEvaluation(t *testing.T) {
+	for trainer, c := range map[string]training{
+		"Hugging Face": {
+			keys: "outcomes: {test: 'checkpoint-*/trainer_state.json'}\nrename: {eval_score: score}",
+			results: map[string]string{
+				"checkpoint-90/trainer_state.json": `{"log_history": [{"eval_score": 0.1, "step": 90}]}`,
+				"checkpoint-180/trainer_state.json": `{"best_metric": null, "log_history": [
+					{"eval_score": NaN, "step": 90}, {"eval_score": 0.75, "eval_loss": 1, "step": 180}, {"loss": 0.3, "step": 180}]}`,
+			},
+		},
+		"Keras": {
+			keys:    "rename: {val_score: score}",
+			results: map[string]string{"outcomes.csv": "epoch,Score,val_score\r\n0,0.5,NA\r\n1,0.8,0.75\r\n2,0.9,NA\r\n"},
+		},
+	} {
+		c.tasks = "{name: t, metrics: [{name: score, better: higher}], verdict: {metric: score, whole_set: true}}"
+
+		outcomes, notes, err := c.post(t)
+
+		if err != nil || len(outcomes) != 1 || outcomes[0]["score"] != 0.75 {
+			t.Errorf("%s: got %v and the error %v, want only the score 0.75", trainer, outcomes, err)
+		}
+		if strings.Contains(notes, "--rename") {
+			t.Errorf("%s: the notes name a flag that hone run lacks: %s", trainer, notes)
+		}
+	}
+}
