@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
 	"hone/tests/long"
 )
 
@@ -69,19 +68,6 @@ func TestRunSteersByTheSamplesThatAScriptNames(t *testing.T) {
 	_, stderr := verdictOf(t, dir)
 
 	requireMoreDogs(t, stderr)
-}
-
-func TestRunRefusesOneSummaryForTwoSets(t *testing.T) {
-	long.Medium(t)
-	t.Parallel()
-	dir := reportingProject(t, "true", `{validation: "Validation {table}", held-out: "Valid {table}"}`)
-
-	code, _, stderr := runProject(t, dir)
-
-	if code == cmdutil.ExitOK {
-		t.Error("the run succeeded")
-	}
-	requireOutput(t, stderr, "a set that steers cannot give the verdict")
 }
 
 func TestRunRepeatsNoTrainingAfterACorrection(t *testing.T) {

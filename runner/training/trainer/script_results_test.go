@@ -102,3 +102,27 @@ func TestATrainersLogGivesItsLastEvaluation(t *testing.T) {
 		}
 	}
 }
+
+func TestOneSummaryCannotBothSteerAndGiveTheVerdict(t *testing.T) {
+	const reports = `Validation
+         precision recall f1-score support
+ big_cat      0.54   0.95     0.69     100
+     dog      0.80   0.20     0.32     100
+Test
+         precision recall f1-score support
+ big_cat      1.00   0.50     0.67      50
+     dog      0.67   1.00     0.80      50
+`
+	postWithVerdictFrom := func(pattern string) error {
+		keys := `outcomes: {validation: "Validation {table}", held-out: "` + pattern + `"}`
+		_, _, err := training{keys: keys, results: map[string]string{outputFile: reports}}.post(t)
+		return err
+	}
+
+	foldertest.Must(t, postWithVerdictFrom("Test {table}"))
+	err := postWithVerdictFrom("Valid {table}")
+
+	if err == nil || !strings.Contains(err.Error(), "a set that steers cannot give the verdict") {
+		t.Errorf("got %v for two patterns that match the same report", err)
+	}
+}
