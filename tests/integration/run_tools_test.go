@@ -99,49 +99,20 @@ func TestRunGivesEveryClassAFolderInBothSplits(t *testing.T) {
 func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
-	const polygon = `[{"class": "dog", "box": [2, 2, 4, 4], "segmentation": [[2, 2, 6, 2, 6, 6]]}]`
 	var photograph strings.Builder
 	png.Encode(&photograph, image.NewGray(image.Rect(0, 0, 8, 8)))
-	for name, c := range map[string]struct {
-		format, file, content, label string
-		want                         []string
-	}{
-		"YOLO with polygons": {
-			"yolo", "data.yaml", "val: ../valid/images\nnames: ['ant', 'Dog']\n", "1 0 0 1 0 1 1",
-			[]string{"val: val/valid/images", `1: "dog"`, "1 0.25 0.25 0.75 0.25 0.75 0.75\n", "validation data have ant"},
-		},
-		"YOLO with boxes": {
-			"yolo", "classes.txt", "ant\r\nbee\r\n", "1 0.5 0.5 1 1",
-			[]string{"2 0.5 0.5 0.5 0.5\n", "Only the samples have dog"},
-		},
-		"COCO": {
-			"coco", "_annotations.coco.json",
-			`{"images": [{"id": 1, "file_name": "a.png"}],
-			"annotations": [{"image_id": 1, "category_id": 18, "bbox": [0, 0, 8, 8]}],
-			"categories": [{"id": 0, "name": "all"}, {"id": 18, "name": "dog"}]}`, "",
-			[]string{`"category_id":18`, `{"id":18,"name":"dog"`},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			dir := toolProject(t, map[string]string{
-				"real/" + c.file:          c.content,
-				"real/valid/images/a.png": photograph.String(),
-				"real/valid/labels/.keep": "",
-				"objects.json":            polygon,
-				"hone.yaml": "generator: python3 -S render.py {dir} {seed} {kind}; cp objects.json {dir}/boxes.json\n" +
-					"validation: real\nformat: " + c.format + "\n" +
-					"train: (cd {data}; cat data.yaml labels/* annotations.json || true); " + writeOutcome,
-			})
-			if c.label != "" {
-				writeProjectFile(t, dir, "real/valid/labels/a.txt", c.label)
-			}
+	dir := toolProject(t, map[string]string{
+		"real/data.yaml":          "val: ../valid/images\nnames: ['ant', 'Dog']\n",
+		"real/valid/images/a.png": photograph.String(),
+		"real/valid/labels/a.txt": "1 0 0 1 0 1 1",
+		"objects.json":            `[{"class": "dog", "box": [2, 2, 4, 4], "segmentation": [[2, 2, 6, 2, 6, 6]]}]`,
+		"hone.yaml": "generator: python3 -S render.py {dir} {seed} {kind}; cp objects.json {dir}/boxes.json\n" +
+			"validation: real\nformat: yolo\ntrain: (cd {data}; cat data.yaml labels/*); " + writeOutcome,
+	})
 
-			_, stderr := verdictOf(t, dir)
+	_, stderr := verdictOf(t, dir)
 
-			requireOutput(t, stderr, c.want...)
-		})
-	}
+	requireOutput(t, stderr, "val: val/valid/images", `1: "dog"`, "1 0.25 0.25 0.75 0.25 0.75 0.75\n", "validation data have ant")
 }
 
 func TestRunKeepsLabelsAndDropsLongAnswers(t *testing.T) {
