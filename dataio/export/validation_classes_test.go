@@ -65,3 +65,23 @@ func TestCOCOCategoriesGetTheIDsOfTheValidationData(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryClassGetsAFolderInBothSplits(t *testing.T) {
+	validation := map[string]string{"Big Cat/1.txt": "a", "ant/1.txt": "b"}
+
+	data, warnings := trainingFolder(t, imageFolder, validation, "class.txt", "big_cat", "dog")
+
+	for pattern, want := range map[string]string{
+		"train/*": "train/ant train/big_cat train/dog",
+		"val/*":   "val/ant val/big_cat val/dog",
+		"val/*/*": "val/ant/1.txt val/big_cat/1.txt",
+	} {
+		paths, _ := fs.Glob(data, pattern)
+		if got := strings.Join(paths, " "); got != want {
+			t.Errorf("%s matches %q, want %q", pattern, got, want)
+		}
+	}
+	if !strings.Contains(warnings, "Only the samples have dog. Only the validation data have ant.") {
+		t.Errorf("got the warnings %q", warnings)
+	}
+}

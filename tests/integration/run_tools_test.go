@@ -77,25 +77,6 @@ func TestRunTakesTheLastEvaluationOfATrainersLog(t *testing.T) {
 	}
 }
 
-func TestRunGivesEveryClassAFolderInBothSplits(t *testing.T) {
-	long.Large(t)
-	t.Parallel()
-	dir := toolProject(t, map[string]string{
-		"real/Big Cat/1.txt": "a",
-		"real/ant/1.txt":     "b",
-		"hone.yaml": scriptGenerator + "format: imagefolder\nvalidation: real\n" +
-			"train: (cd {data}; echo train/* val/* $(find val -name '*.txt' | sort)); " + writeOutcome,
-	})
-
-	result, stderr := verdictOf(t, dir)
-
-	requireOutput(t, stderr, "train/ant train/big_cat train/dog val/ant val/big_cat val/dog val/ant/1.txt val/big_cat/1.txt")
-	requireOutput(t, fmt.Sprint(result.Warnings), "Only the samples have dog. Only the validation data have ant.")
-	if !exists(filepath.Join(dir, "real/ant/1.txt")) {
-		t.Error("the user's validation data are gone")
-	}
-}
-
 func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
@@ -110,9 +91,10 @@ func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
 			"validation: real\nformat: yolo\ntrain: (cd {data}; cat data.yaml labels/*); " + writeOutcome,
 	})
 
-	_, stderr := verdictOf(t, dir)
+	result, stderr := verdictOf(t, dir)
 
 	requireOutput(t, stderr, "val: val/valid/images", `1: "dog"`, "1 0.25 0.25 0.75 0.25 0.75 0.75\n", "validation data have ant")
+	requireOutput(t, fmt.Sprint(result.Warnings), "Only the validation data have ant.")
 }
 
 func TestRunKeepsLabelsAndDropsLongAnswers(t *testing.T) {
