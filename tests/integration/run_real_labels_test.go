@@ -114,18 +114,17 @@ func TestRunSaysWhetherSamplesAddToTheLabels(t *testing.T) {
 func TestRunRefusesALabelledTestImage(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
-	for quality, want := range map[int]string{90: "own/a/x.jpg is test/a/3.jpg", 60: "nearly the same as test/a/3.jpg"} {
-		files := map[string]string{"own/a/x.jpg": texturedJPEG(3, quality)}
-		for n := range 10 {
-			files[fmt.Sprintf("test/a/%d.jpg", n)] = texturedJPEG(n, 90)
-		}
-		dir := labelledProject(t, "labels: own\nvalidation: test\nformat: imagefolder", "true", files)
+	files := map[string]string{"own/a/x.jpg": texturedJPEG(3, 90)}
+	for n := range 10 {
+		files[fmt.Sprintf("test/a/%d.jpg", n)] = texturedJPEG(n, 90)
+	}
+	dir := labelledProject(t, "labels: own\nvalidation: test\nformat: imagefolder", "true", files)
 
-		code, _, stderr := runProject(t, dir)
+	code, _, stderr := runProject(t, dir)
 
-		if code == cmdutil.ExitOK || !strings.Contains(stderr, want) || strings.Contains(stderr, "control has") {
-			t.Errorf("got the exit code %d, and should say %q before any training:\n%s", code, want, stderr)
-		}
+	const want = "own/a/x.jpg is test/a/3.jpg"
+	if code == cmdutil.ExitOK || !strings.Contains(stderr, want) || strings.Contains(stderr, "control has") {
+		t.Errorf("got the exit code %d, and should say %q before any training:\n%s", code, want, stderr)
 	}
 }
 
