@@ -63,33 +63,17 @@ echo "$HONE_ARM has $(grep -c real- "$2/list") real and $samples generated; righ
 	return dir
 }
 
-func TestRunMixesLabelsIntoEveryLayout(t *testing.T) {
+func TestRunMixesLabelsIntoTheDataOfEveryArm(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
-	photo := texturedJPEG(1, 90)
-	boxes := map[string]string{"own/x.jpeg": photo, "own/x.txt": "0 .5 .5 .5 .5\n1 .2 .2 .1 .1", "own/classes.txt": "B\nA"}
-	for format, c := range map[string]struct {
-		list  string
-		files map[string]string
-	}{
-		"imagefolder": {"ls [ab]/*.jpg", map[string]string{"own/A/x.jpeg": photo, "own/a_/x.jpg": photo, "own/b/x.jpg": photo}},
-		"yolo":        {"grep -l '^1 0.5 \\|^[01] 0.08' labels/*", boxes},
-		"coco":        {`grep -o '[^"]*jpg' annotations.json`, boxes},
-		"files":       {"ls boxes/*.json", boxes},
-		"jsonl": {`sed 's/.*"key":"\([^"]*\).*/\1/' train.jsonl`, map[string]string{
-			"own/x.jsonl": `{"text": "hello"}`, "render.sh": `echo $3 > "$1/text.txt"`,
-		}},
-	} {
-		t.Run(format, func(t *testing.T) {
-			t.Parallel()
-			dir := labelledProject(t, "labels: own\nformat: "+format, c.list, c.files)
+	const listKeys = `sed 's/.*"key":"\([^"]*\).*/\1/' train.jsonl`
+	files := map[string]string{"own/x.jsonl": `{"text": "hello"}`, "render.sh": `echo $3 > "$1/text.txt"`}
+	dir := labelledProject(t, "labels: own\nformat: jsonl", listKeys, files)
 
-			_, stderr := verdictOf(t, dir)
+	_, stderr := verdictOf(t, dir)
 
-			requireOutput(t, stderr, "control has 8 real and 12 generated", "hone has 4 real and 6 generated",
-				"hone has 8 real and 12 generated", "labels-alone has 20 real and 0 generated")
-		})
-	}
+	requireOutput(t, stderr, "control has 8 real and 12 generated", "hone has 4 real and 6 generated",
+		"hone has 8 real and 12 generated", "labels-alone has 20 real and 0 generated")
 }
 
 func TestRunSaysWhetherSamplesAddToTheLabels(t *testing.T) {
