@@ -42,6 +42,42 @@ func TestASteeringImageIsRecognisedUnderAnotherNameAndEncoding(t *testing.T) {
 	}
 }
 
+func TestValidationImagesThatAlsoSteerUnderOtherNamesAreNotHeldOut(t *testing.T) {
+	for grey, wantOverlap := range map[uint8]bool{1: true, 2: false} {
+		foldertest.EnterEmptyProject(t)
+		writeImage(t, "photos/1.png", 1, png.NoCompression)
+		writeImage(t, "test/a/other-1.png", grey, png.NoCompression)
+		p := new(project.Project)
+		p.Script.Validation = "test"
+		checker := checks.NewChecker(checks.NewTests(p, nil), withoutDatasets(t), t.Logf)
+		foldertest.Must(t, checker.Load(t.Context(), "photos", "", nil))
+
+		sets, err := checker.OverlappingSets(t.Context(), "model", []checks.Example{{EvalSet: "held-out", Example: "no file"}}, nil)
+
+		if err != nil || (len(sets) > 0) != wantOverlap {
+			t.Errorf("got the overlapping sets %v and the error %v; want an overlap: %t", sets, err, wantOverlap)
+		}
+	}
+}
+
+func TestASetThatSteersNeedsNoGroundTruthIfItsOutcomesHavePaths(t *testing.T) {
+	for grey, wantOverlap := range map[uint8]bool{1: true, 2: false} {
+		foldertest.EnterEmptyProject(t)
+		writeImage(t, "dev/a/1.png", 1, png.NoCompression)
+		writeImage(t, "test/a/1.png", grey, png.NoCompression)
+		p := new(project.Project)
+		p.Script.Outcomes = map[string]string{"dev": "dev.csv", "test": "test.csv"}
+		p.BaseCampaign.LearnFrom = []loop.LearnFrom{{EvalSet: "dev"}}
+		examples := []checks.Example{{EvalSet: "dev", Example: "dev/a/1.png"}, {EvalSet: "test", Example: "test/a/1.png"}}
+
+		sets, err := checks.NewChecker(checks.NewTests(p, nil), withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
+
+		if err != nil || (len(sets) > 0) != wantOverlap {
+			t.Errorf("got the overlapping sets %v and the error %v; want an overlap: %t", sets, err, wantOverlap)
+		}
+	}
+}
+
 func TestASetOverlapsOneThatSteersOnlyIfItHasTheSameImages(t *testing.T) {
 	for name, c := range map[string]struct {
 		testImage   string

@@ -382,7 +382,6 @@ func TestRunRecognisesExamplesThatAreNotHeldOut(t *testing.T) {
 	t.Parallel()
 	const copies = "mkdir -p test/a; for n in 1 2 3; do cp photos/$n.png test/a/other-$n.png; done"
 	for name, c := range map[string]struct{ prepare, settings string }{
-		"validation has photographs under other names": {copies, likeSettings + "validation: test"},
 		"the test set is another import of them": {copies,
 			`generator: python3 -S render.py {scenarios}
 train: printf 'example,correct\na/other-1,true\na/other-2,false\n' > {results}/outcomes.csv
@@ -391,14 +390,7 @@ like: photos
 setup: hone space put space.yaml && hone import test --space s --name mine
 outcomes: {mine@1: outcomes.csv}`},
 		"the script tests on the photographs": {"true", strings.Replace(likeSettings, "{slot}", "photos", 1)},
-		"a set that steers has copies of the test images": {
-			copies + "; cp -r test dev; sed -i 's/}$/, learn_from: [{model_line: m, eval_set: dev}]}/' campaign.yaml",
-			`generator: python3 -S render.py {scenarios}
-train: for set in dev test; do (echo example,correct; ls $set/a/* | sed 's/$/,true/') > {results}/$set.csv; done
-format: imagefolder
-outcomes: {dev: dev.csv, test: test.csv}`,
-		},
-		"learn_from names a version of such a set": {
+		"learn_from names a version of a set with copies of the test images": {
 			copies + "; cp -r test dev; sed -i 's/}$/, learn_from: [{model_line: m, eval_set: dev@1}]}/' campaign.yaml",
 			`generator: python3 -S render.py {scenarios}
 train: |
