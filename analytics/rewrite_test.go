@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -107,7 +108,7 @@ func TestPurgeRewritesInTheBackgroundC35(t *testing.T) {
 		before := w.reads(staying)
 		slow.armed.Store(true)
 		w.purge(notice)
-		<-slow.reached
+		await.Receive(t, slow.reached)
 		last := w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 2}, 0, 0, 0, loop.Absent)))
 		equalLines(t, "during the rewrite", v.latest(w).table("SELECT count(*) FROM shapes.samples"), []string{"3"})
 		if restart {

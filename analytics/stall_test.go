@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -65,7 +66,7 @@ func TestStalledViewFailsReads(t *testing.T) {
 		v.mu.Unlock()
 
 		for repair(); v.Sequence() < at; {
-			<-advanced
+			await.Receive(t, advanced)
 			v.mu.Lock()
 			advanced = v.advanced
 			v.mu.Unlock()

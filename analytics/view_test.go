@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -405,7 +406,7 @@ func TestPartsOfOtherLengths(t *testing.T) {
 	go func() { told <- v.Wait(ctx, 2) }()
 	w.until(short.Key, 8)
 	giveUp()
-	err := <-told
+	err := await.Receive(t, told)
 	w.until(short.Key, 12) // nothing gathers while the view is behind
 
 	for _, err := range []error{err, v.inVain(func(ctx context.Context) error { return v.Wait(ctx, 2) })} {
@@ -496,10 +497,10 @@ func TestClose(t *testing.T) {
 	}
 
 	v.stop()
-	if err := <-waits; !errors.Is(err, ErrClosed) {
+	if err := await.Receive(t, waits); !errors.Is(err, ErrClosed) {
 		t.Errorf("wait: %v", err)
 	}
-	if err := <-slow; !errors.Is(err, ErrClosed) {
+	if err := await.Receive(t, slow); !errors.Is(err, ErrClosed) {
 		t.Errorf("query: %v", err)
 	}
 	if _, _, err := v.Evidence(t.Context(), loop.EvidenceQuery{Space: "shapes"}); !errors.Is(err, ErrClosed) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/await"
 )
 
 func quick(server string) *Client {
@@ -78,13 +79,13 @@ func TestRetry(t *testing.T) {
 				t.Errorf("%d tries, want %d", tries.Load(), c.tries)
 			}
 
-			first := <-keys
+			first := await.Receive(t, keys)
 			if first == "" {
 				t.Error("the post had no key")
 			}
 
 			for range tries.Load() - 1 {
-				if again := <-keys; again != first {
+				if again := await.Receive(t, keys); again != first {
 					t.Errorf("sent again with key %q, not %q", again, first)
 				}
 			}

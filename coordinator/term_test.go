@@ -16,6 +16,7 @@ import (
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/coordinatortest"
 	"hone/tests/long"
 )
@@ -550,9 +551,9 @@ func TestShownWhileCommitting(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			leases := []loop.Lease{<-leased}
+			leases := []loop.Lease{await.Receive(t, leased)}
 			for len(leased) > 0 {
-				leases = append(leases, <-leased)
+				leases = append(leases, await.Receive(t, leased))
 			}
 
 			if err := w.Coord.Ask(s, 0); err != nil {
@@ -570,7 +571,7 @@ func TestShownWhileCommitting(t *testing.T) {
 			}
 
 			for range leases {
-				if err := <-done; err != nil {
+				if err := await.Receive(t, done); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -578,7 +579,7 @@ func TestShownWhileCommitting(t *testing.T) {
 
 		cancel()
 		for range cap(looked) {
-			if n := <-looked; n == 0 {
+			if n := await.Receive(t, looked); n == 0 {
 				t.Error("nobody looked")
 			}
 		}

@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -129,7 +130,7 @@ func TestServerRestart(t *testing.T) {
 
 	s := serve(t, d, "127.0.0.1:0", func(o *HubOptions) { o.Grace = time.Millisecond })
 	w := work(t, s.url(), nil)
-	<-died
+	await.Receive(t, died)
 	s.stop()
 	d.mu.Lock()
 	d.staged = make(map[string][]byte) // and the server's disk with it
@@ -345,7 +346,7 @@ func TestGeneratorsThatNeverReturn(t *testing.T) {
 	d.changed()
 	d.mu.Unlock()
 
-	<-w.done
+	await.Receive(t, w.done)
 	if err := w.stop(); err == nil || !strings.Contains(err.Error(), "hang") {
 		t.Fatalf("Run returned %v", err)
 	}
@@ -370,12 +371,12 @@ func TestDrainFinishes(t *testing.T) {
 		}}}
 	})
 
-	<-began
+	await.Receive(t, began)
 	stopped := make(chan error)
 	go func() { stopped <- w.stop() }()
 	d.wait(t, "the unit that was not begun", func() bool { return d.unmade == 1 })
 	close(finish)
-	if err := <-stopped; err != nil {
+	if err := await.Receive(t, stopped); err != nil {
 		t.Fatal(err)
 	}
 
@@ -513,7 +514,7 @@ func TestSlowStaging(t *testing.T) {
 		most = max(most, together)
 	}
 
-	work(t, s.url(), func(o *AgentOptions) {
+	w := work(t, s.url(), func(o *AgentOptions) {
 		o.Stage = func(ctx context.Context, u loop.Unit, b io.ReadSeeker, size int64) error {
 			count(1)
 			defer count(-1)
@@ -522,11 +523,16 @@ func TestSlowStaging(t *testing.T) {
 		}
 	})
 
-	<-busy
-	d.wait(t, "more than may be staged", func() bool { return len(d.pending) <= 30-maxUploads-2 })
+	await.Receive(t, busy)
+	await.For(t, "an idle worker that has more bundles than may be staged, and no room for a unit", func() error {
+		w.agent.mu.Lock()
+		defer w.agent.mu.Unlock()
+		uploads, jobs, room := w.agent.uploading, len(w.agent.busy), w.agent.freeCapacity()
+		return await.That(uploads > maxUploads && jobs == 0 && room == 0, uploads, jobs, room)
+	})
 	d.mu.Lock()
 
-	// Beside those that are staged, one is being made, and one comes next.
+	// Beside those that are staged, one waits. Another was taken if the worker prefetched it while it made that one.
 	if taken := 30 - len(d.pending); taken > maxUploads+2 {
 		t.Errorf("%d units were taken while none could be staged", taken)
 	}
@@ -577,7 +583,7 @@ func TestRefusedForGood(t *testing.T) {
 	}
 	s := serve(t, d, "127.0.0.1:0", nil)
 	w := work(t, s.url(), nil)
-	<-w.done
+	await.Receive(t, w.done)
 	err := w.stop()
 	if refusal, ok := errors.AsType[*loop.Error](err); !ok || !strings.Contains(err.Error(), `generator "echo" is retired`) || refusal.Field != "generators" {
 		t.Fatalf("Run returned %v", err)

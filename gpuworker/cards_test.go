@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // cardDesk records GPU health reports.
@@ -29,7 +30,7 @@ func TestGPUHealthIsReported(t *testing.T) {
 	listens := &cardDesk{newDesk(), make(chan []loop.Card, 1)}
 	s := serve(t, listens.desk, "127.0.0.1:0", func(o *HubOptions) { o.Dispatcher = listens })
 	w := work(t, s.url(), have)
-	if got := <-listens.heard; !slices.Equal(got, cards) {
+	if got := await.Receive(t, listens.heard); !slices.Equal(got, cards) {
 		t.Errorf("%+v", got)
 	}
 	if err := w.stop(); err != nil {

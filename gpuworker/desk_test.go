@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // desk is a coordinator in memory: it leases units in order, judges deliveries
@@ -133,13 +134,10 @@ func (d *desk) changed() {
 	d.news = make(chan struct{})
 }
 
-// wait waits until something is so.
+// wait waits until a condition on the desk holds.
 func (d *desk) wait(t *testing.T, what string, so func() bool) {
 	t.Helper()
-	var end <-chan time.Time // that of the tests
-	if last, ok := t.Deadline(); ok {
-		end = time.After(time.Until(last) - 10*time.Second)
-	}
+	timeout := time.After(await.Timeout)
 
 	for {
 		d.mu.Lock()
@@ -152,10 +150,17 @@ func (d *desk) wait(t *testing.T, what string, so func() bool) {
 
 		select {
 		case <-news:
-		case <-end:
-			t.Fatalf("never came: %s", what)
+		case <-timeout:
+			t.Fatalf("waited %v for %s: last saw %s", await.Timeout, what, d.describe())
 		}
 	}
+}
+
+func (d *desk) describe() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return fmt.Sprintf("%d sessions, %d pending units, %d leased units, %d deliveries, %d committed samples, and the failures %q",
+		len(d.sessions), len(d.pending), len(d.leased), d.deliver, len(d.committed), d.failed)
 }
 
 func (d *desk) Join(_ context.Context, w loop.Worker, lease func([]loop.Lease)) (string, context.Context, error) {

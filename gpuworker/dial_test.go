@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/await"
 )
 
 type lines chan string
@@ -41,10 +42,10 @@ func TestThroughAProxy(t *testing.T) {
 		w := work(t, c.server, func(o *AgentOptions) {
 			o.Token, o.Logger = c.token, slog.New(slog.NewTextHandler(log, nil))
 		})
-		if got := <-asked; got != c.want {
+		if got := await.Receive(t, asked); got != c.want {
 			t.Errorf("the proxy is shown %q, want %q", got, c.want)
 		}
-		if line := <-log; !strings.Contains(line, "docs/behind-a-proxy.md") || strings.Contains(line, "secret") {
+		if line := await.Receive(t, log); !strings.Contains(line, "docs/behind-a-proxy.md") || strings.Contains(line, "secret") {
 			t.Errorf("the log says %s", line)
 		}
 		if err := w.stop(); err != nil {
@@ -52,7 +53,7 @@ func TestThroughAProxy(t *testing.T) {
 		}
 
 		for len(asked) > 0 {
-			<-asked
+			await.Receive(t, asked)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"hone/gpuworker/wire"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -447,7 +448,7 @@ func TestStoppingHubFinishesVerdicts(t *testing.T) {
 	s := serve(t, d, "127.0.0.1:0", func(o *HubOptions) { o.Grace = time.Minute })
 	r := dial(t, s)
 	r.say(helloOf("w"), wire.Frame{Credit: &wire.Credit{Free: 2}}, delivered("w", u[0]))
-	<-began
+	await.Receive(t, began)
 	stopped := make(chan struct{})
 	go func() { s.stop(); close(stopped) }()
 	r.want("bye", func(f wire.Frame) bool { return f.Bye != nil })
@@ -459,7 +460,7 @@ func TestStoppingHubFinishesVerdicts(t *testing.T) {
 
 	close(finish)
 	r.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
-	<-stopped
+	await.Receive(t, stopped)
 	if !errors.Is(d.left[0], ErrStopping) {
 		t.Errorf("left for %v", d.left[0])
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // engine is a program with one process, which wants its next unit early.
@@ -45,13 +46,13 @@ func TestNextUnitIsAtHand(t *testing.T) {
 			}}}}
 	})
 
-	<-came
-	<-came // though the first is not made
+	await.Receive(t, came)
+	await.Receive(t, came) // though the first is not made
 	stopped := make(chan error)
 	go func() { stopped <- w.stop() }()
 	d.wait(t, "the unit that was not begun", func() bool { return d.unmade == 1 })
 	close(finish)
-	if err := <-stopped; err != nil {
+	if err := await.Receive(t, stopped); err != nil {
 		t.Fatal(err)
 	}
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // A worker reports its past throughput to the leader on its next connection, and after a restart. A corrupt file loses
@@ -21,14 +22,14 @@ func TestWorkersTellTheirPace(t *testing.T) {
 	dir := t.TempDir()
 	start := func() *working { return work(t, s.url(), func(o *AgentOptions) { o.Dir = dir }) }
 	w := start()
-	if first := <-said; len(first) > 0 {
+	if first := await.Receive(t, said); len(first) > 0 {
 		t.Errorf("a worker that has made nothing says %+v", first)
 	}
 
 	d.wait(t, "all committed", func() bool { return len(d.committed) == 200 })
 	s.stop()
 	s = serve(t, d, s.addr, nil)
-	if again := <-said; len(again) != 1 || again[0].Generator != "echo" || again[0].Samples < 50 {
+	if again := await.Receive(t, said); len(again) != 1 || again[0].Generator != "echo" || again[0].Samples < 50 {
 		t.Errorf("to the next leader it says %+v", again)
 	}
 
@@ -43,7 +44,7 @@ func TestWorkersTellTheirPace(t *testing.T) {
 			}
 		}
 		w = start()
-		if after := <-said; (len(after) == 0) != damaged {
+		if after := await.Receive(t, said); (len(after) == 0) != damaged {
 			t.Errorf("damaged: %v; after a restart it says %+v", damaged, after)
 		}
 	}

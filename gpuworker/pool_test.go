@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // A worker reports its price and preemption rate to the leader. One that reports none, like an older build, has no
@@ -17,7 +18,7 @@ func TestPoolIsTold(t *testing.T) {
 			return nil
 		}
 		w := work(t, serve(t, d, "127.0.0.1:0", nil).url(), func(o *AgentOptions) { o.Pool = want })
-		if got := <-heard; got != want {
+		if got := await.Receive(t, heard); got != want {
 			t.Errorf("%+v, want %+v", got, want)
 		}
 		if err := w.stop(); err != nil {

@@ -20,6 +20,7 @@ import (
 
 	"hone/gpuworker/wire"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -395,7 +396,7 @@ func TestReplayedAnswers(t *testing.T) {
 		}}}
 	})
 
-	<-done
+	await.Receive(t, done)
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -525,7 +526,7 @@ func FuzzWire(f *testing.F) {
 		}()
 		_ = writeAll(bad, b) // it may be cut off before the end
 		_ = bad.Close()
-		<-gone
+		await.Receive(t, gone)
 
 		select {
 		case <-heard:

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -60,7 +61,7 @@ verdict $held; verdict $slow`))
 	var wg sync.WaitGroup
 	errs, begun := make([]error, 6), make(chan loop.Usage, 1)
 	wg.Go(func() { errs[0] = judgeIndex(t.Context(), g, 0, func(u loop.Usage) { begun <- u }) })
-	if used := <-begun; !maps.Equal(used, loop.Usage{"calls": 1}) {
+	if used := await.Receive(t, begun); !maps.Equal(used, loop.Usage{"calls": 1}) {
 		t.Errorf("%v", used)
 	}
 
@@ -94,8 +95,8 @@ fails $first 1; echo '{"type":"done","id":"'$first'","samples":2}'`))
 	second.Failed = first.Failed
 	done := make(chan error)
 	go func() { done <- g.Make(t.Context(), first, nil) }()
-	<-taken
-	if err := errors.Join(g.Make(t.Context(), second, nil), <-done); err != nil {
+	await.Receive(t, taken)
+	if err := errors.Join(g.Make(t.Context(), second, nil), await.Receive(t, done)); err != nil {
 		t.Error(err)
 	}
 }

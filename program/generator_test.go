@@ -134,7 +134,7 @@ func TestProcessesHaveEnvironmentsOfTheirOwn(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	<-onCardB.stopping // the pool has noticed the exit of the idle process, and still waits for its child
+	await.Receive(t, onCardB.stopping) // the pool has noticed the exit of the idle process, and still waits for its child
 
 	for len(slots) == 3 { // until a third process is needed
 		var wg sync.WaitGroup
@@ -688,7 +688,7 @@ func TestGiveUp(t *testing.T) {
 		})
 
 		cancel()
-		if err := <-given; !errors.Is(err, context.Canceled) {
+		if err := await.Receive(t, given); !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
 		if len(p.processes()) != 1 { // it has a minute

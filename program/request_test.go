@@ -2,6 +2,8 @@ package program
 
 import (
 	"testing"
+
+	"hone/tests/await"
 )
 
 // A program that asks for more has the next unit before it has answered for the first; what was
@@ -24,7 +26,7 @@ func TestUnitsAhead(t *testing.T) {
 
 			failed := 0
 			for range 2 {
-				if err := <-made; err != nil {
+				if err := await.Receive(t, made); err != nil {
 					failed++
 					if breach := breachOf(t, err); breach.Rule != RuleAlive {
 						t.Error(err)

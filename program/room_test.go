@@ -153,7 +153,7 @@ func TestLoadedWhenWorkIsNear(t *testing.T) {
 		})
 	}()
 
-	<-working
+	await.Receive(t, working)
 	go func() {
 		made <- middle.Make(t.Context(), someUnit(0, 2), func(uint64, []loop.Member) error { return nil })
 	}()
@@ -162,7 +162,7 @@ func TestLoadedWhenWorkIsNear(t *testing.T) {
 		return await.That(got == "takes-20000 takes-30000 ", got)
 	})
 	close(release)
-	if err := errors.Join(<-made, <-made); err != nil {
+	if err := errors.Join(await.Receive(t, made), await.Receive(t, made)); err != nil {
 		t.Fatal(err)
 	}
 

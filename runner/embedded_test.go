@@ -9,6 +9,7 @@ import (
 	"hone/runner/generation/embedded"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
+	"hone/tests/await"
 )
 
 // These tests of package embedded are here because a binary of their own would take long to link.
@@ -17,7 +18,7 @@ func TestAServiceThatEndsByItselfFailsTheCommand(t *testing.T) {
 	ctx, fail := context.WithCancelCause(t.Context())
 
 	stop := embedded.Background(ctx, "worker", fail, func(context.Context) error { return nil })
-	<-ctx.Done()
+	await.Receive(t, ctx.Done())
 	stop()
 
 	if got := context.Cause(ctx).Error(); got != "the worker has stopped" {

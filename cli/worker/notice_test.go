@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"hone/tests/await"
 )
 
 // noticeAt is one that is given, or not, by a server on this machine.
@@ -127,19 +129,19 @@ func TestWorkBetweenNotices(t *testing.T) {
 	}()
 
 	for _, none := range []string{"FALSE", "NONE", "FALSE"} {
-		<-asked
+		await.Receive(t, asked)
 		select {
 		case <-begun:
 			t.Fatal("it works though the machine is taken away")
 		default:
 		}
 		said.Store(none)
-		<-begun
+		await.Receive(t, begun)
 		said.Store("TRUE")
 	}
 
 	stop()
-	if err := <-ended; err != nil {
+	if err := await.Receive(t, ended); err != nil {
 		t.Error(err)
 	}
 

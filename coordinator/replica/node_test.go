@@ -17,6 +17,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -64,6 +65,8 @@ func (r *running) leading() *running {
 	case <-r.led:
 	case err := <-r.done:
 		r.t.Fatalf("Run: %v", err)
+	case <-time.After(await.Timeout):
+		r.t.Fatalf("waited %v for the node to lead: it is still running", await.Timeout)
 	}
 	return r
 }
@@ -527,7 +530,7 @@ func TestTermThatCannotBeNoted(t *testing.T) {
 	other.Connect("n1", transport)
 	request := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2"), Addr: []byte("n2")}, Term: 99}
 	_ = other.AppendEntries("n1", "n1", request, new(raft.AppendEntriesResponse))
-	if err := <-n.done; err == nil || !strings.Contains(err.Error(), "cannot persist its term") {
+	if err := await.Receive(t, n.done); err == nil || !strings.Contains(err.Error(), "cannot persist its term") {
 		t.Errorf("got %v", err)
 	}
 }

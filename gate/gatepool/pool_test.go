@@ -16,6 +16,7 @@ import (
 	"hone/gate"
 	"hone/gate/gatepool/audit"
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // A machine gives the result that the server would, for staged and inline bundles, and its rows name it (C29).
@@ -403,7 +404,7 @@ func TestStoppingMachineFinishesItsBatch(t *testing.T) {
 	var running sync.WaitGroup
 	d := w.deliver("a")
 	running.Go(func() { w.expect("1+0 by m1", d) })
-	<-entered
+	await.Receive(t, entered)
 	running.Go(stop)
 	w.await("m1", "draining")
 	if c := w.Capacity([]string{"text"}, "g"); c.Slots > 0 {

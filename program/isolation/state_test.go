@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"hone/program/edit"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -157,7 +158,7 @@ func TestCallsThatOnlyReplaceOrAppendStayConcurrent(t *testing.T) {
 
 func TestACallThatWaitsForItsTurnCanBeCancelled(t *testing.T) {
 	f := newFixture(t, nil)
-	<-f.turn
+	await.Receive(t, f.turn)
 
 	err := f.Run(&Call{Dir: f.scratch + "/out", OnWait: func() error { return context.Canceled }})
 

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // numbers is a fake database with one column. The query "endless" returns rows for as long as the client reads, and
@@ -131,7 +132,7 @@ func TestClientThatStopsReading(t *testing.T) {
 	}
 	defer r.Release()
 
-	if err := <-n.ended; err == nil {
+	if err := await.Receive(t, n.ended); err == nil {
 		t.Error("the query was told nothing")
 	}
 
@@ -156,7 +157,7 @@ func TestClientThatLeaves(t *testing.T) {
 		t.Fatal(err)
 	}
 	leave()
-	<-n.ended
+	await.Receive(t, n.ended)
 	r.Release()
 }
 

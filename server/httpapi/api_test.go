@@ -19,6 +19,7 @@ import (
 	"hone/loop"
 	"hone/server/httpapi"
 	"hone/server/httpapi/route"
+	"hone/tests/await"
 	"hone/tests/coordinatortest"
 )
 
@@ -418,7 +419,7 @@ func TestStreaming(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	<-coord.Ready()
+	await.Receive(t, coord.Ready())
 	server := httptest.NewServer(handler)
 	defer server.Close()
 	client := api.New(server.URL)

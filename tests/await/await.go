@@ -1,5 +1,5 @@
-// Package await polls for events that have no notification. Each wait has its own deadline, and a wait that fails prints
-// the last values that its condition saw.
+// Package await waits for events in tests. Each wait has its own deadline, and a wait that fails prints the last values
+// that its condition saw.
 package await
 
 import (
@@ -27,6 +27,18 @@ func For(t testing.TB, what string, condition func() error) {
 	if err := Poll(condition); err != nil {
 		t.Fatalf("waited %v for %s: %v", Timeout, what, err)
 	}
+}
+
+// Receive returns a channel's next value, or the zero value if it is closed. After [Timeout], it fails the test.
+// A synctest bubble does not need it: there a deadlock fails at once, and a correct wait may take hours of virtual time.
+func Receive[T any](t testing.TB, channel <-chan T) (value T) {
+	t.Helper()
+	select {
+	case value = <-channel:
+	case <-time.After(Timeout):
+		t.Fatalf("waited %v for a %T, which stayed open and empty", Timeout, channel)
+	}
+	return value
 }
 
 // Poll calls condition until it returns nil, or until [Timeout] has passed. It returns the last result.

@@ -2,6 +2,7 @@ package await
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +34,34 @@ func TestAWaitEndsWhenItsConditionHolds(t *testing.T) {
 		})
 		if polls != 3 {
 			t.Errorf("got %d polls, want 3", polls)
+		}
+	})
+}
+
+// failureRecorder keeps the message of a failure, and lets the test go on.
+type failureRecorder struct {
+	testing.TB
+	message string
+}
+
+func (r *failureRecorder) Fatalf(format string, args ...any) {
+	r.message = fmt.Sprintf(format, args...)
+}
+
+func TestAReceiveFailsOnlyIfTheChannelStaysEmpty(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		recorder := &failureRecorder{TB: t}
+		numbers := make(chan int, 1)
+		numbers <- 7
+		if got := Receive(recorder, numbers); got != 7 || recorder.message != "" {
+			t.Errorf("got %d and the failure %q, want only 7", got, recorder.message)
+		}
+
+		Receive(recorder, numbers)
+
+		const want = "waited 5m0s for a <-chan int, which stayed open and empty"
+		if recorder.message != want {
+			t.Errorf("got the failure %q, want %q", recorder.message, want)
 		}
 	})
 }

@@ -21,6 +21,7 @@ import (
 	"hone/loop"
 	"hone/runner/project/foldertest"
 	"hone/server/experiments"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -228,7 +229,7 @@ func TestFilesAreSentOnlyWhenAWorkerJoinsC44(t *testing.T) {
 	foldertest.Edit(t, project+"/loss.png")
 	s.addWorker("gpu", t.TempDir(), "--run-code-of", "ann")
 
-	if output := <-finished; !run.ProcessState.Success() || s.countUploads() != 1 {
+	if output := await.Receive(t, finished); !run.ProcessState.Success() || s.countUploads() != 1 {
 		t.Errorf("%d uploads:\n%s", s.countUploads(), output)
 	}
 }

@@ -120,7 +120,7 @@ func TestTerm(t *testing.T) {
 	}
 
 	t.Logf("the server stopped after %v", time.Since(began).Round(time.Millisecond))
-	<-polled // whatever it heard, it does not hang
+	await.Receive(t, polled) // whatever it heard, it does not hang
 
 	// Acknowledged samples are there when the server is back. The worker reconnects by itself, delivers its units, and
 	// ends too.

@@ -159,7 +159,7 @@ func (r *reader) serves(line string, words []string) {
 		if err := before.cmd.Process.Signal(os.Interrupt); err != nil {
 			r.t.Fatal(err)
 		}
-		<-before.done
+		await.Receive(r.t, before.done)
 	}
 
 	r.servers[name] = launch(r.t, r.t.TempDir(), "serve", r.command("exec "+line), nil)

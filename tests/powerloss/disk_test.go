@@ -21,6 +21,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -511,7 +512,7 @@ func TestStall(t *testing.T) {
 	case <-time.After(50 * time.Millisecond):
 	}
 	d.Stall(false)
-	must(t, <-done)
+	must(t, await.Receive(t, done))
 	must(t, f.Close())
 }
 
