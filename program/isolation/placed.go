@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"hone/internal/filetree"
 )
 
@@ -74,13 +76,17 @@ func (p *Project) place(a *attempt, base string, hasEvents bool) error {
 	return nil
 }
 
-// copyForCall copies a file so that any write changes its stamp, even within the tick of the clock in which the original
-// was written.
+// copyForCall copies a file or a link so that any write changes its stamp, even within the tick of the clock in which the
+// original was written.
 func copyForCall(from, to string) error {
 	if err := filetree.Copy(from, to); err != nil {
 		return err
 	}
 	info, err := os.Lstat(from)
+	if err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		earlier := unix.NsecToTimespec(info.ModTime().UnixNano() - 1)
+		return unix.UtimesNanoAt(unix.AT_FDCWD, to, []unix.Timespec{earlier, earlier}, unix.AT_SYMLINK_NOFOLLOW)
+	}
 	if err != nil || !info.Mode().IsRegular() {
 		return err
 	}

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
+	"hone/internal/filetree"
 	"hone/program/edit"
 	"hone/tests/await"
 	"hone/tests/long"
@@ -65,6 +67,22 @@ func (f *fixture) overlap(t *testing.T, first, second string) (executions int) {
 func withoutEvents(t *testing.T) {
 	openEventQueue = func() *eventQueue { return nil }
 	t.Cleanup(func() { openEventQueue = newEventQueue })
+}
+
+func TestALinkThatIsReplacedAtOnceHasAnotherStampC42(t *testing.T) {
+	version, own := filepath.Join(t.TempDir(), "next"), filepath.Join(t.TempDir(), "next")
+	for range 20 { // the clock may tick in some repetitions
+		err := errors.Join(os.Symlink("6", version), copyForCall(version, own))
+		placed := filetree.StampAt(own)
+
+		err = errors.Join(err, os.Symlink("7", own+".new"), os.Rename(own+".new", own)) // as ln -sfn does
+
+		if err != nil || filetree.StampAt(own) == placed {
+			t.Fatalf("got the error %v, and the stamps %v and %v", err, placed, filetree.StampAt(own))
+		}
+		_ = os.Remove(own)
+		_ = os.Remove(version)
+	}
 }
 
 func TestConcurrentCallsLoseNoUpdateC42(t *testing.T) {
