@@ -27,9 +27,6 @@ LOGS = Path(os.environ.get("HONE_TEST_LOGS", ROOT / ".ci/logs"))
 
 GO_TEST = re.compile(r"^func (Test\w+)\(t \*testing\.T\) \{(?:[^\n]*\}$|.*?^\})", re.MULTILINE | re.DOTALL)
 IS_LARGE = re.compile(r"long\.(Large|OnlyExhaustive)\(t\)|pytest\.mark\.large")
-NEEDS_TRAINING_LIBRARY = re.compile(
-    r'(importorskip|find_spec)\("(diffusers|lightning|mlcroissant|timm|torch|trl|transformers)"'
-)
 NO_TESTS_COLLECTED = 5  # pytest's exit code
 FAILED_TEST = re.compile(r"^(?:--- FAIL:|FAILED) (\S+)", re.MULTILINE)
 
@@ -98,7 +95,7 @@ def python_suites(tests: list[str]) -> list[Suite]:
 
     venv = output_of(".ci/venv", "python", "-r", "python/requirements-dev.txt").strip()
     suites = [Suite("python", "python", [f"{venv}/bin/python", "-m", "pytest", *options, *files])]
-    if any(NEEDS_TRAINING_LIBRARY.search((ROOT / "python" / file).read_text()) for file in files):
+    if set(files) & set(output_of(".ci/clients", "--files").splitlines()):
         output_of(".ci/clients", "--download")
         suites.append(Suite("clients", "python", [str(ROOT / ".ci/clients"), *options]))
     return suites
@@ -122,8 +119,8 @@ def select_suites(arguments: argparse.Namespace, binaries: Path) -> list[Suite]:
     return suites
 
 
-def run_suite(suite: Suite, repetition: int) -> list[str]:
-    """Runs a suite once, and returns the names of the tests that failed."""
+def run_suite(suite: Suite, repetition: int) -> list[str] | None:
+    """Runs a suite once. Returns the names of the tests that failed, or None if pytest ran no test."""
     name = f"{suite.name.replace('/', '_')}.{repetition}"
     environment = {**os.environ, "RAPID_SEED": str(repetition), "HONE_TEST_LOGS": str(LOGS / name)}
     finished = subprocess.run(
@@ -135,9 +132,12 @@ def run_suite(suite: Suite, repetition: int) -> list[str]:
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
     )
-    has_skipped_all = suite.directory == "python" and finished.returncode == NO_TESTS_COLLECTED
-    if finished.returncode == 0 or has_skipped_all:
+    if finished.returncode == 0:
         return []
+    if suite.directory == "python" and finished.returncode == NO_TESTS_COLLECTED:
+        if repetition == 1:  # no failure, because a test needs only one of the two environments
+            print(f"{suite.name}: none of the changed tests runs in this environment", flush=True)
+        return None
 
     text = finished.stdout.decode(errors="replace")
     log = LOGS / f"{name}.log"

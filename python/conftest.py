@@ -19,9 +19,13 @@ from hone._data.provenance import lessons
 from parts import with_space
 from servers import ROOT, Server
 
+TRAINING_LIBRARIES = "|".join(
+    re.findall(r"^(\w+)==", (ROOT / "python/requirements-clients.txt").read_text(), re.MULTILINE)
+)
+
 # The reasons why CI may skip a test: bpy, which is for examples/blender; docstring examples that are marked +SKIP;
 # and the training libraries, except in .ci/clients, which installs them.
-TRAINING = "" if os.environ.get("HONE_CLIENTS") else "|diffusers|lightning|mlcroissant|torch|transformers|trl"
+TRAINING = "" if os.environ.get("HONE_CLIENTS") else f"|{TRAINING_LIBRARIES}"
 OPTIONAL = re.compile(rf"\b(bpy{TRAINING})\b|\+SKIP", re.IGNORECASE)
 
 
@@ -37,7 +41,7 @@ def may_be_skipped(item: Any) -> bool:
     """Whether a test, or its module as a whole, depends on an optional library."""
     if item.get_closest_marker("skipif") or "logs" in item.fixturenames:  # the installed trackers write the logs
         return True
-    imports = r'importorskip\("(diffusers|lightning|mlcroissant|timm|torch|transformers|trl)"'
+    imports = rf'importorskip\("({TRAINING_LIBRARIES})"'
     in_module = re.search(rf"^\S.*{imports}", inspect.getsource(item.module), re.MULTILINE)
     return bool(in_module or re.search(imports, inspect.getsource(item.function)))
 
