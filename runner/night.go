@@ -177,6 +177,7 @@ func (r *nightRun) play(ctx context.Context, show func(*NightResult) error) erro
 	result.Warnings = append([]string{}, r.Warnings()...)
 	if dir := r.sorting().Dir; project.Exists(dir) && !r.isCheck {
 		result.Sorting = r.Path(dir)
+		nightly.MentionSorting(result.Loop.Steps, r.photographsName(), result.Sorting)
 	}
 	return errors.Join(show(result), deployErr)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/api/queuename"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/worker"
@@ -115,16 +114,11 @@ func writeNight(w io.Writer, result *runner.NightResult, isCheck bool) {
 		fields = append(fields, "labels", fmt.Sprintf("Asked for %d%s.", p.AskedLabels,
 			humanize.Optional("; to answer, sort the files in %s", result.Sorting)))
 	}
-	for i, step := range result.Loop.Steps {
-		_, isQueue := queuename.Dataset(step.Request)
-		if isQueue && result.Sorting != "" {
-			result.Loop.Steps[i].Summary += fmt.Sprintf(" Sort the files in %s, or use a label tool.", result.Sorting)
-		}
-	}
+	summary := result.Loop
 	if isCheck {
-		result.Loop = api.LoopSummary{Training: result.Loop.Training, Cost: result.Loop.Cost}
+		summary = api.LoopSummary{Training: summary.Training, Cost: summary.Cost}
 	}
-	cmdutil.WriteLoop(w, &result.Loop, fields...)
+	cmdutil.WriteLoop(w, &summary, fields...)
 
 	for _, note := range result.Notes {
 		fmt.Fprintln(w, humanize.Printable(note))

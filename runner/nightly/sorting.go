@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/queuename"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -68,6 +69,16 @@ func (s *Sorting) Offer(files map[string]string, classes []string) error {
 		}
 	}
 	return err
+}
+
+// MentionSorting adds the folder to the step that asks for the labels of a dataset's queue. The server, which writes the
+// steps, does not know the folder.
+func MentionSorting(steps []api.LoopStep, dataset, folder string) {
+	for i, step := range steps {
+		if step.Request == queuename.Of(dataset) {
+			steps[i].Summary += fmt.Sprintf(" Sort the files in %s, or use a label tool.", folder)
+		}
+	}
 }
 
 // Collect records the labels of the sorted copies, and deletes the copies that need no label any more. It never deletes

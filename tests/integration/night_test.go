@@ -140,8 +140,10 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 	t.Parallel()
 	p := newNightProject(t, "photographs: camera, ask: 3, on_promotion: 'cp {model} uploaded'")
 	p.photograph("camera/"+dayOfNight(1), 30, false)
-	first := p.play(1, "first", api.NightPromoted, "first").Night
+	launch := p.play(1, "first", api.NightPromoted, "first")
+	first := launch.Night
 	p.requireFile("uploaded", "first")
+	requireOutput(t, fmt.Sprint(launch.Loop.Steps), "Sort the files in hone-results/to-label")
 	p.sortPhotographs()
 
 	// A failed night says why, raises an alert, and is continued.
