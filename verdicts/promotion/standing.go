@@ -172,7 +172,7 @@ func (s *Standing) Decide(n *api.Night, undecided string, needsApproval bool) {
 	switch {
 	case loss != nil:
 		n.State = api.NightRefused
-		n.Reason = s.describeLoss(loss)
+		n.Reason = s.describeLoss(loss, FixedFigure(n))
 	case undecided != "":
 		n.Reason = "it cannot be compared with the model in production: " + undecided
 	case s.Hold != nil:
@@ -188,13 +188,19 @@ func (s *Standing) Decide(n *api.Night, undecided string, needsApproval bool) {
 // Everything is the slice of all examples.
 const Everything = "everything"
 
-func (s *Standing) describeLoss(c *api.NightComparison) string {
+// describeLoss explains a refusal. fixed is the refused model's figure on the fixed set, or nil.
+func (s *Standing) describeLoss(c *api.NightComparison, fixed *api.ModelFigure) string {
 	rival := c.Against
 	if c.Against != s.Production().Model.Name {
 		rival += ", the best earlier model,"
 	}
 
-	text := fmt.Sprintf("it is worse than %s on the set %s", rival, c.EvalSet)
+	set := "set"
+	if fixed != nil && fixed.EvalSet == c.EvalSet {
+		set = "fixed set"
+	}
+
+	text := fmt.Sprintf("it is worse than %s on the %s %s", rival, set, c.EvalSet)
 	if !slices.Contains(c.Worse, Everything) {
 		return text + " in " + strings.Join(c.Worse, ", ") + humanize.Optional(": %s", c.WorstSlice)
 	}

@@ -107,6 +107,21 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+func TestARefusalSaysWhetherItsSetIsTheFixedSet(t *testing.T) {
+	for set, want := range map[string]string{"test@1": "on the fixed set test@1:", "random-labels@3": "on the set random-labels@3:"} {
+		night := api.Night{
+			Figures:     []api.ModelFigure{{EvalSet: "random-labels@3", Random: true}, {EvalSet: "test@1"}},
+			Comparisons: []api.NightComparison{{Against: "m@1", EvalSet: set, Worse: []string{Everything}}},
+		}
+
+		Replay(history{}.promoted(.9)).Decide(&night, "", false)
+
+		if !strings.Contains(night.Reason, want) {
+			t.Errorf("got the reason %q, want it to have %q", night.Reason, want)
+		}
+	}
+}
+
 func TestAProblemLastsUntilItsRemedy(t *testing.T) {
 	h := history{}.promoted(.9)
 	step := func(next history, want ...string) {
