@@ -85,6 +85,21 @@ func TestALinkThatIsReplacedAtOnceHasAnotherStampC42(t *testing.T) {
 	}
 }
 
+func TestAFileThatIsRewrittenAtOnceHasAnotherStampC42(t *testing.T) {
+	version, own := filepath.Join(t.TempDir(), "next"), filepath.Join(t.TempDir(), "next")
+	for range 20 { // the clock may tick in some repetitions
+		err := errors.Join(os.WriteFile(version, []byte("6"), 0o644), copyForCall(version, own))
+		placed := filetree.StampAt(own)
+
+		err = errors.Join(err, os.WriteFile(own, []byte("7"), 0o644))
+
+		if err != nil || filetree.StampAt(own) == placed {
+			t.Fatalf("got the error %v, and the stamps %v and %v", err, placed, filetree.StampAt(own))
+		}
+		_ = os.Remove(own)
+	}
+}
+
 func TestConcurrentCallsLoseNoUpdateC42(t *testing.T) {
 	long.Medium(t)
 	queue := map[string]string{}
