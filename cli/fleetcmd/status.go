@@ -19,9 +19,13 @@ import (
 // StatusCommand returns `hone status`.
 func StatusCommand() *cli.Command {
 	return &cli.Command{
-		Name:        "status",
-		Usage:       "show the status of the server, its campaigns and its workers",
-		Description: "Example:\n   hone status --server http://127.0.0.1:7070",
+		Name:  "status",
+		Usage: "show the status of the server, its campaigns and its workers",
+		Description: `The lake is the object store for samples and results. docs/reference/operations.md explains the kinds
+of disk use.
+
+Example:
+   hone status --server http://127.0.0.1:7070`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			s, err := cmdutil.NewClient(c).Status(c.Context)
 			return cmdutil.ShowResult(c, s, err, func(w io.Writer, s *api.Status) {
