@@ -196,7 +196,7 @@ func (s *Standing) describeLoss(c *api.NightComparison, fixed *api.ModelFigure) 
 	}
 
 	set := "set"
-	if fixed != nil && fixed.EvalSet == c.EvalSet {
+	if fixed != nil && humanize.Unversioned(fixed.EvalSet) == humanize.Unversioned(c.EvalSet) {
 		set = "fixed set"
 	}
 

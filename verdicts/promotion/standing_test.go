@@ -108,7 +108,11 @@ func TestDecide(t *testing.T) {
 }
 
 func TestARefusalSaysWhetherItsSetIsTheFixedSet(t *testing.T) {
-	for set, want := range map[string]string{"test@1": "on the fixed set test@1:", "random-labels@3": "on the set random-labels@3:"} {
+	for set, want := range map[string]string{
+		"test":            "on the fixed set test:",
+		"test@1":          "on the fixed set test@1:",
+		"random-labels@3": "on the set random-labels@3:",
+	} {
 		night := api.Night{
 			Figures:     []api.ModelFigure{{EvalSet: "random-labels@3", Random: true}, {EvalSet: "test@1"}},
 			Comparisons: []api.NightComparison{{Against: "m@1", EvalSet: set, Worse: []string{Everything}}},
