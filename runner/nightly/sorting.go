@@ -138,7 +138,8 @@ func (s *Sorting) Collect(ctx context.Context, client *api.Client, space, datase
 	}
 
 	if len(unused) > 0 {
-		warning = "Move or delete these files, which give no label: " + strings.Join(humanize.Abbreviate(unused, 3), "; ") + "."
+		warning = "Move or delete these files, which give no label: " + strings.Join(humanize.Abbreviate(unused, 3), "; ") +
+			". They do not affect the other answers."
 	}
 	return warning, project.WriteState(s.StateFile, remaining)
 }
