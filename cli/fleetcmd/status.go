@@ -21,7 +21,8 @@ func StatusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
 		Usage: "show the status of the server, its campaigns and its workers",
-		Description: `The lake is the object store for samples and results. docs/reference/operations.md explains the kinds
+		Description: `Begins with each nightly loop's model in production. In a project's folder, it needs no running server.
+The lake is the object store for samples and results. docs/reference/operations.md explains the kinds
 of disk use.
 
 Example:
