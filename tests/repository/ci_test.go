@@ -47,6 +47,8 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 	const (
 		quick = "stages: format nocgo cross lint names vulnerabilities docs tests python\n"
 		all   = " deploy tests python install clients long bench web race race-servers stress\n"
+
+		listTorch = "mkdir python; echo torch==2 >python/requirements-clients.txt; commit README.md; export HONE_BASE=HEAD; "
 	)
 	for name, test := range map[string]struct{ script, arguments, want string }{
 		"ordinary change":  {script: "commit loop/a.go; commit bench/REAL.md", want: quick},
@@ -57,7 +59,8 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 		"explicit base":    {script: "commit deploy/a; export HONE_BASE=HEAD", want: quick},
 		"untracked file":   {script: "change server/web/a.js", want: " python web\n"},
 		"moved file":       {script: "git mv deploy/build build", want: "run  deploy: deploy/build has changed"},
-		"PyTorch code":     {script: "mkdir python; echo import torch >python/a.py", want: "run  clients:"},
+		"PyTorch code":     {script: listTorch + "echo import torch >python/a.py", want: "run  clients: python/a.py"},
+		"other Python":     {script: listTorch + "echo import json >python/a.py", want: "skip clients:"},
 		"one race package": {script: "commit gate/gatepool/a.go", want: "race detector: gate/gatepool\n"},
 		"HTTP handler":     {script: "commit server/httpapi/a/a.go", want: "skip race-servers: server/httpapi/a/a.go has changed"},
 		"packaging":        {script: "commit pyproject.toml", want: " python install\n"},
