@@ -76,7 +76,9 @@ func TestOnlyItsOwnerActsOnAnAlert(t *testing.T) {
 	prints("alert silence "+private+" --for 7d --reason lamp", "Silenced by ann")
 	wantOpen(0)
 	prints("alerts", "silenced")
-	g.wants(200, ann, "POST /v1/sql", `{"query":"SELECT status, author, reason FROM alerts"}`, `"silenced","ann","lamp"`)
+	alerts, err := currentSQL(g.ctx, api.NewWithToken("", ann), "SELECT status, author, reason FROM alerts")
+	noError(t, err)
+	requireOutput(t, fmt.Sprint(alerts.Rows), "[silenced ann lamp]")
 	for _, page := range []string{"/attention", "/alerts/" + public, "/models/sorter"} {
 		g.wants(200, ann, "GET "+page+"?wait=1", "", "Acknowledged by ann", "&lt;known&gt;")
 	}

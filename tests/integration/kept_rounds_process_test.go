@@ -32,9 +32,7 @@ func (n *nightlyLoop) storedRounds() string {
 
 func (c *crew) firstValue(query string) string {
 	c.t.Helper()
-	status, err := c.client.Status(c.ctx)
-	noError(c.t, err)
-	table, err := c.client.SQL(c.ctx, query, status.Sequence)
+	table, err := currentSQL(c.ctx, c.client, query)
 	if err != nil || len(table.Rows) == 0 {
 		c.t.Fatalf("%s: %v, %v", query, table.Rows, err)
 	}

@@ -27,7 +27,7 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 	const request, labels = "/v1/spaces/lab/label-requests", "POST /v1/spaces/lab/labels"
 	expectSQL := func(query, want string) {
 		t.Helper()
-		table, err := g.client.SQL(g.ctx, query, 0)
+		table, err := currentSQL(g.ctx, g.client, query)
 		if got := fmt.Sprint(table.Rows); err != nil || got != want {
 			t.Errorf("%s\n%s, %v; want %s", query, got, err, want)
 		}

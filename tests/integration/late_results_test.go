@@ -74,11 +74,7 @@ func (c lateTeam) sealTrainedOn(version any, round int, rows int64) {
 
 func (c lateTeam) wantRows(query, want string) {
 	c.t.Helper()
-	status, err := c.client.Status(c.ctx)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	table, err := c.client.SQL(c.ctx, query, status.Sequence)
+	table, err := currentSQL(c.ctx, c.client, query)
 	if got := fmt.Sprint(table.Rows); got != want || err != nil {
 		c.t.Errorf("%s: %s, want %s; %v", query, got, want, err)
 	}

@@ -52,12 +52,7 @@ func (s signals) published(n int) {
 // query returns the rows of a query as lines of CSV.
 func (s signals) query(format string, args ...any) string {
 	s.t.Helper()
-	status, err := s.client.Status(s.ctx)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-
-	answer, err := s.client.SQL(s.ctx, fmt.Sprintf(format, args...), status.Sequence)
+	answer, err := currentSQL(s.ctx, s.client, fmt.Sprintf(format, args...))
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -67,11 +67,7 @@ func lowLight(percent int) string {
 
 func (c spaceTeam) selects(query, want string) {
 	c.t.Helper()
-	status, err := c.client.Status(c.ctx)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	table, err := c.client.SQL(c.ctx, query, status.Sequence)
+	table, err := currentSQL(c.ctx, c.client, query)
 	if got := fmt.Sprint(table.Rows); err != nil || got != want {
 		c.t.Errorf("%s:\n%s, %v, want\n%s", query, got, err, want)
 	}

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -39,7 +40,10 @@ func TestWebhookOnASecureServerC36(t *testing.T) {
 		t.Fatal("nothing is announced")
 	}
 
-	audit := g.wants(200, operator, "POST /v1/sql", `{"query":"SELECT * FROM audit"}`, "put-webhook")
+	table, err := currentSQL(g.ctx, api.NewWithToken("", operator), "SELECT * FROM audit")
+	noError(t, err)
+	audit := fmt.Sprint(table.Rows)
+	requireOutput(t, audit, "put-webhook")
 	if shown := audit + g.logOf("server"); strings.Contains(shown, "hidden") || strings.Contains(shown, chat.URL) {
 		t.Error(shown)
 	}
