@@ -24,7 +24,8 @@ type Table struct {
 	Truncated bool     `json:"truncated,omitempty" doc:"Whether the result was cut off at the server's row limit"`
 }
 
-// SQL runs a read-only query. If atLeast > 0, the result reflects all changes up to that sequence.
+// SQL runs a read-only query. If atLeast > 0, the result reflects all changes up to that sequence. Otherwise it may
+// miss the newest changes, usually those of the last second.
 func (c *Client) SQL(ctx context.Context, query string, atLeast uint64) (Table, error) {
 	return postJSON[Table](ctx, c, sqlPath, Query{Query: query, AtLeast: atLeast})
 }

@@ -255,8 +255,9 @@ class Client(Transport):
     def sql(self, query: str, *, at_least: int = 0) -> Answer:
         """Runs an SQL query over outcomes and samples, and returns a list with one dict per row.
 
-        With ``at_least``, the result reflects at least that sequence. ``to_pandas()``, ``to_polars()`` and ``arrow()``
-        convert a result of any size to a table.
+        The result may miss the newest changes, usually those of the last second. With ``at_least``, it reflects at
+        least that sequence; ``status()["sequence"]`` is the newest one. ``to_pandas()``, ``to_polars()`` and
+        ``arrow()`` convert a result of any size to a table.
 
         >>> client.sql("select light, avg(correct::int) as accuracy from parts.outcomes group by all")  # doctest: +SKIP
         [{'light': 'low', 'accuracy': 0.61}, {'light': 'day', 'accuracy': 0.93}]
