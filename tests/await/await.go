@@ -1,5 +1,5 @@
-// Package await waits for events in tests. Each wait has its own deadline, and a wait that fails prints the last values
-// that its condition saw.
+// Package await waits for events in tests. Each wait has its own deadline, and a failed wait for a condition prints the
+// last values that the condition saw.
 package await
 
 import (
