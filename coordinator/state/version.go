@@ -189,7 +189,7 @@ const (
 	LimitingClasses = 12
 
 	// LatestVersion is the latest version that this build supports.
-	LatestVersion = 12
+	LatestVersion = 13
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
