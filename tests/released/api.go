@@ -96,17 +96,44 @@ func _(x api.Ahead) {
 var _ map[api.Ahead]bool
 
 func _(x api.Alert) {
+	var _ *string = &x.ID
+	var _ *string = &x.Status
 	var _ *string = &x.Rule
 	var _ *string = &x.Since
 	var _ *string = &x.Until
 	var _ *string = &x.Summary
 	var _ *string = &x.Command
+	var _ *string = &x.Examples
+	var _ *string = &x.Space
+	var _ *string = &x.ModelLine
 	var _ *string = &x.ModelVersion
 	var _ *string = &x.Campaign
 	var _ *string = &x.Slice
+	var _ *string = &x.CapturedBy
+	var _ *string = &x.ChangedAt
+	var _ *string = &x.ChangedTo
+	var _ *string = &x.Author
+	var _ *string = &x.Reason
+	var _ *string = &x.SilencedUntil
 }
 
 var _ map[api.Alert]bool
+var _ = map[bool]int{false: 0, api.AlertAcknowledged == "acknowledged": 1}
+var _ = map[bool]int{false: 0, api.AlertEnded == "ended": 1}
+
+func _(x api.AlertList) {
+	var _ *[]api.Alert = &x.Alerts
+}
+
+var _ = map[bool]int{false: 0, api.AlertOpen == "open": 1}
+
+func _(x api.AlertOptions) {
+	var _ *string = &x.ID
+	var _ *bool = &x.All
+}
+
+var _ map[api.AlertOptions]bool
+var _ = map[bool]int{false: 0, api.AlertSilenced == "silenced": 1}
 
 func _(x api.Amend) {
 	var _ *api.Rule = &x.Rule
@@ -128,6 +155,7 @@ func _(x api.Amendment) {
 	var _ *string = &x.Author
 	var _ *string = &x.Reason
 	var _ *uint64 = &x.SamplesPerRound
+	var _ *string = &x.Keys
 }
 
 var _ map[api.Amendment]bool
@@ -198,6 +226,7 @@ func _(x api.Attention) {
 	var _ *string = &x.Campaign
 	var _ *int = &x.Round
 	var _ *string = &x.Rule
+	var _ *string = &x.Alert
 	var _ *string = &x.ModelLine
 	var _ *string = &x.Worker
 	var _ *string = &x.Space
@@ -267,6 +296,7 @@ func _(x api.BudgetTerms) {
 	var _ *string = &x.Currency
 	var _ *string = &x.Per
 	var _ *float64 = &x.GPUHour
+	var _ *bool = &x.Resume
 }
 
 var _ map[api.BudgetTerms]bool
@@ -362,6 +392,9 @@ func _(x api.Campaign) {
 	var _ *uint64 = &x.SamplesPerRound
 	var _ *bool = &x.FollowDeployment
 	var _ *string = &x.RetiredSamples
+	var _ *string = &x.Weights
+	var _ *int = &x.KeepRounds
+	var _ *int = &x.ExpiredRounds
 	var _ *string = &x.Unsealed
 	var _ *string = &x.NewerSpace
 }
@@ -534,6 +567,7 @@ func _(x api.Client) {
 var _ func(*api.Client, context.Context, string, api.AccuracyOptions) (api.Accuracy, error) = (*api.Client).Accuracy
 var _ func(*api.Client, context.Context, string, api.Adopt) (api.Campaign, error) = (*api.Client).AdoptPolicy
 var _ func(*api.Client, context.Context, string, api.AdoptSpace) (api.Campaign, error) = (*api.Client).AdoptSpace
+var _ func(*api.Client, context.Context, api.AlertOptions) (api.AlertList, error) = (*api.Client).Alerts
 var _ func(*api.Client, context.Context, string, int, api.Amend) (api.Proposal, error) = (*api.Client).AmendRound
 var _ func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, error) = (*api.Client).ApproveRound
 var _ func(*api.Client, context.Context, loop.Digest, int64, io.Writer) error = (*api.Client).AssetContent
@@ -552,6 +586,7 @@ var _ func(*api.Client, context.Context, string) (api.CampaignProgress, error) =
 var _ func(*api.Client, context.Context) ([]api.CampaignSummary, error) = (*api.Client).Campaigns
 var _ func(*api.Client, context.Context, string, int) ([]byte, error) = (*api.Client).CanonicalRound
 var _ func(*api.Client, context.Context, string, api.ChangeGates) (api.Campaign, error) = (*api.Client).ChangeGates
+var _ func(*api.Client, context.Context, string, api.LoopChange) (api.LoopRevision, error) = (*api.Client).ChangeLoop
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error) = (*api.Client).CloseCampaign
 var _ func(*api.Client, context.Context) (api.Cluster, error) = (*api.Client).Cluster
 var _ func(*api.Client, context.Context, string, string) (code.Manifest, error) = (*api.Client).Code
@@ -612,6 +647,8 @@ var _ func(*api.Client, context.Context, string, bool) ([]api.LabelRequest, erro
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListPolicies
 var _ func(*api.Client, context.Context, string, api.SampleFilter) (api.SampleList, error) = (*api.Client).ListSamples
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListSpaces
+var _ func(*api.Client, context.Context, string) (api.Loop, error) = (*api.Client).Loop
+var _ func(*api.Client, context.Context) ([]api.LoopSummary, error) = (*api.Client).Loops
 var _ func(*api.Client, context.Context, []api.Rentable, time.Duration) (api.Machines, error) = (*api.Client).Machines
 var _ func(*api.Client, context.Context, string, int) iter.Seq2[api.ManifestRow, error] = (*api.Client).Manifest
 var _ func(*api.Client, context.Context, string, api.HistoryOptions) (api.ModelHistory, error) = (*api.Client).ModelHistory
@@ -678,7 +715,9 @@ var _ func(*api.Client, context.Context, string, uint64, string) (io.ReadCloser,
 var _ func(*api.Client, context.Context, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).Samples
 var _ func(*api.Client, context.Context, string, string, int64) (api.Model, error) = (*api.Client).SealModel
 var _ func(*api.Client, context.Context, string, string, func() (io.ReadCloser, error)) (code.UploadResult, error) = (*api.Client).SendCode
+var _ func(*api.Client, context.Context, string, api.SetAlertStatus) (api.Alert, error) = (*api.Client).SetAlertStatus
 var _ func(*api.Client, context.Context, api.SetBudget) (api.BudgetList, error) = (*api.Client).SetBudget
+var _ func(*api.Client, context.Context, string, api.SetKeys) (api.Campaign, error) = (*api.Client).SetCampaignKeys
 var _ func(*api.Client, context.Context, string, api.SetDeadline) (api.Campaign, error) = (*api.Client).SetDeadline
 var _ func(*api.Client, context.Context, api.Ownership) error = (*api.Client).SetOwner
 var _ func(*api.Client, *http.Transport) = (*api.Client).SetTransport
@@ -908,6 +947,7 @@ func _(x api.Dataset) {
 	var _ **api.Erased = &x.Erased
 	var _ *string = &x.Space
 	var _ *string = &x.ExpiresAt
+	var _ *bool = &x.Expired
 	var _ *bool = &x.Unweighted
 	var _ *bool = &x.PresentWeights
 }
@@ -1123,6 +1163,13 @@ func _(x api.DriftOptions) {
 }
 
 var _ map[api.DriftOptions]bool
+
+func _(x api.EarlierLabel) {
+	var _ *api.Label = &x.Label
+	var _ *string = &x.Author
+	var _ *string = &x.StatedAuthor
+}
+
 var _ func() (string, error) = api.EnvToken
 
 func _(x api.Erase) {
@@ -1519,6 +1566,8 @@ func _(x api.HistoryOptions) {
 	var _ *string = &x.Space
 	var _ *string = &x.Task
 	var _ *string = &x.EvalSet
+	var _ *string = &x.CapturedBy
+	var _ *string = &x.Metric
 }
 func _(x api.HistoryPoint) {
 	var _ *string = &x.At
@@ -1537,6 +1586,7 @@ func _(x api.HistorySeries) {
 	var _ *string = &x.Space
 	var _ *string = &x.Task
 	var _ *string = &x.EvalSet
+	var _ *string = &x.CapturedBy
 }
 
 var _ map[api.HistorySeries]bool
@@ -1607,6 +1657,13 @@ func _(x api.Imported) {
 
 var _ map[api.Imported]bool
 var _ func(name string, domain loop.Domain, first uint64, samples int) loop.Unit = api.ImportedUnit
+
+func _(x api.InBlock) {
+	var _ *string = &x.BlockID
+	var _ *int = &x.BlockPosition
+}
+
+var _ map[api.InBlock]bool
 var _ func(space *loop.Space, slice loop.Slice) string = api.InSlice
 var _ func(text string) bool = api.IsToken
 var _ = map[bool]int{false: 0, api.JSON == "application/json": 1}
@@ -1666,11 +1723,13 @@ func _(x api.LabelledItem) {
 	var _ *string = &x.StatedAuthor
 	var _ *string = &x.At
 	var _ *bool = &x.Random
+	var _ *[]api.EarlierLabel = &x.Earlier
 }
 func _(x api.Labels) {
 	var _ *[]api.Label = &x.Labels
 	var _ *string = &x.Author
 	var _ *bool = &x.Overrule
+	var _ *bool = &x.Restore
 	var _ *string = &x.ID
 }
 func _(x api.LabelsRecorded) {
@@ -1740,6 +1799,67 @@ func _(x api.ListedSample) {
 var _ func() string = api.LoginPath
 var _ func(servers string) string = api.LoginToken
 
+func _(x api.Loop) {
+	var _ *api.LoopSummary = &x.LoopSummary
+	var _ *int = &x.Revision
+	var _ *[]api.LoopEntry = &x.Entries
+	var _ *string = &x.Terms
+}
+func _(x api.LoopChange) {
+	var _ *int = &x.Revision
+	var _ *api.LoopEntry = &x.LoopEntry
+	var _ *string = &x.Terms
+}
+
+var _ map[api.LoopChange]bool
+var _ = map[bool]int{false: 0, api.LoopDeployFailed == "deploy_failed": 1}
+var _ = map[bool]int{false: 0, api.LoopDeployed == "deployed": 1}
+
+func _(x api.LoopEntry) {
+	var _ **api.Night = &x.Night
+	var _ *string = &x.Action
+	var _ *string = &x.Model
+	var _ *string = &x.At
+	var _ *api.Steer = &x.Steer
+}
+
+var _ map[api.LoopEntry]bool
+var _ = map[bool]int{false: 0, api.LoopHold == "hold": 1}
+
+func _(x api.LoopList) {
+	var _ *[]api.LoopSummary = &x.Loops
+}
+
+var _ = map[bool]int{false: 0, api.LoopPromote == "promote": 1}
+var _ = map[bool]int{false: 0, api.LoopRelease == "release": 1}
+
+func _(x api.LoopRevision) {
+	var _ *int = &x.Revision
+}
+
+var _ map[api.LoopRevision]bool
+var _ = map[bool]int{false: 0, api.LoopRollback == "rollback": 1}
+
+func _(x api.LoopStep) {
+	var _ *string = &x.Summary
+	var _ *string = &x.Command
+	var _ *string = &x.Alert
+	var _ *string = &x.Request
+}
+
+var _ map[api.LoopStep]bool
+
+func _(x api.LoopSummary) {
+	var _ *string = &x.Name
+	var _ **api.NightModel = &x.Production
+	var _ **api.ModelFigure = &x.Figure
+	var _ **api.Night = &x.Last
+	var _ *string = &x.Why
+	var _ *string = &x.Quality
+	var _ *string = &x.Training
+	var _ *string = &x.Cost
+	var _ *[]api.LoopStep = &x.Steps
+}
 func _(x api.Machines) {
 	var _ *map[string]int = &x.Wanted
 	var _ *map[string]int = &x.There
@@ -1762,6 +1882,7 @@ func _(x api.Made) {
 	var _ *string = &x.Policy
 	var _ *string = &x.Generator
 	var _ *string = &x.Withdrawn
+	var _ *bool = &x.Expired
 	var _ *[]string = &x.Datasets
 	var _ *[]string = &x.Models
 	var _ *[]string = &x.NamedAfter
@@ -1894,6 +2015,19 @@ func _(x api.Model) {
 
 var _ map[api.Model]bool
 
+func _(x api.ModelFigure) {
+	var _ *string = &x.Model
+	var _ *string = &x.EvalSet
+	var _ *bool = &x.Random
+	var _ *string = &x.Metric
+	var _ *bool = &x.LowerIsBetter
+	var _ *float64 = &x.Value
+	var _ **[2]float64 = &x.Interval
+	var _ *int64 = &x.Examples
+}
+
+var _ map[api.ModelFigure]bool
+
 func _(x api.ModelHistory) {
 	var _ *string = &x.ModelLine
 	var _ *api.HistorySeries = &x.HistorySeries
@@ -1904,6 +2038,8 @@ func _(x api.ModelHistory) {
 	var _ *[]api.Alert = &x.Alerts
 	var _ *[]api.HistoryChange = &x.Changes
 	var _ *[]string = &x.Notes
+	var _ *string = &x.Metric
+	var _ *[]string = &x.Metrics
 }
 func _(x api.ModelList) {
 	var _ *[]api.Model = &x.Models
@@ -1923,6 +2059,7 @@ func _(x api.NewLabelRequest) {
 	var _ *api.LabelQuestion = &x.LabelQuestion
 	var _ *[]string = &x.Examples
 	var _ *int = &x.Random
+	var _ *int = &x.Take
 	var _ *string = &x.ExpiresIn
 }
 
@@ -1949,6 +2086,59 @@ func _(x api.NewValue) {
 
 var _ map[api.NewValue]bool
 var _ func(servers string, token string) *api.Client = api.NewWithToken
+
+func _(x api.Night) {
+	var _ *string = &x.Day
+	var _ *int = &x.Number
+	var _ *string = &x.State
+	var _ *string = &x.Reason
+	var _ *string = &x.Edit
+	var _ **api.NightPhotographs = &x.Photographs
+	var _ *string = &x.Round
+	var _ **api.NightModel = &x.Model
+	var _ *[]api.ModelFigure = &x.Figures
+	var _ *[]api.NightComparison = &x.Comparisons
+	var _ *uint64 = &x.Generated
+	var _ *api.Cost = &x.Cost
+	var _ *float64 = &x.TrainingSeconds
+	var _ *float64 = &x.Seconds
+}
+func _(x api.NightComparison) {
+	var _ *string = &x.Against
+	var _ *string = &x.EvalSet
+	var _ *string = &x.Metric
+	var _ *int64 = &x.Examples
+	var _ *float64 = &x.Old
+	var _ *float64 = &x.New
+	var _ *[]string = &x.Worse
+	var _ *string = &x.WorstSlice
+	var _ *float64 = &x.PossibleLoss
+}
+
+var _ = map[bool]int{false: 0, api.NightFailed == "failed": 1}
+
+func _(x api.NightModel) {
+	var _ *string = &x.Name
+	var _ *string = &x.Path
+	var _ *string = &x.SHA256
+	var _ *[]string = &x.TrainedOn
+	var _ *int = &x.Samples
+	var _ *int = &x.Labels
+}
+func _(x api.NightPhotographs) {
+	var _ *string = &x.Dataset
+	var _ *int64 = &x.Imported
+	var _ *bool = &x.Changed
+	var _ *bool = &x.FitsCamera
+	var _ *int = &x.AskedLabels
+	var _ *bool = &x.CanMeasure
+}
+
+var _ map[api.NightPhotographs]bool
+var _ = map[bool]int{false: 0, api.NightPromoted == "promoted": 1}
+var _ = map[bool]int{false: 0, api.NightRefused == "refused": 1}
+var _ = map[bool]int{false: 0, api.NightRunning == "running": 1}
+var _ = map[bool]int{false: 0, api.NightWaiting == "waiting": 1}
 
 func _(x api.Node) {
 	var _ *string = &x.Name
@@ -2073,6 +2263,8 @@ func _(x api.OutcomeRow) {
 	var _ *string = &x.Prediction
 	var _ **float64 = &x.Reward
 	var _ **float64 = &x.RewardSpread
+	var _ *string = &x.CapturedAt
+	var _ *string = &x.CapturedBy
 }
 
 var _ func(api.OutcomeRow) ([]byte, error) = api.OutcomeRow.MarshalJSON
@@ -2099,6 +2291,8 @@ func _(x api.OutcomesOptions) {
 	var _ *string = &x.Run
 	var _ *string = &x.Key
 	var _ *string = &x.ObservedBy
+	var _ *string = &x.CapturedAt
+	var _ *string = &x.CapturedBy
 	var _ *string = &x.ContentType
 }
 
@@ -2219,6 +2413,7 @@ func _(x api.Posted) {
 	var _ *uint64 = &x.DuplicateOf
 	var _ *bool = &x.Sealed
 	var _ *bool = &x.Late
+	var _ *int64 = &x.Corrected
 	var _ *string = &x.Warning
 }
 
@@ -2245,6 +2440,7 @@ func _(x api.PreviewFile) {
 	var _ *string = &x.Text
 	var _ *[]api.PreviewTurn = &x.Turns
 	var _ *bool = &x.Truncated
+	var _ *bool = &x.Clip
 }
 func _(x api.PreviewImage) {
 	var _ *string = &x.Member
@@ -2253,6 +2449,9 @@ func _(x api.PreviewImage) {
 	var _ *int = &x.Bits
 	var _ *int = &x.Low
 	var _ *int = &x.High
+	var _ *int = &x.Frames
+	var _ *int = &x.Window
+	var _ *int = &x.Level
 }
 
 var _ map[api.PreviewImage]bool
@@ -2571,6 +2770,7 @@ func _(x api.Round) {
 	var _ *api.Counts = &x.Counts
 	var _ *uint64 = &x.Sequence
 	var _ **api.Decision = &x.Decision
+	var _ *string = &x.Expiry
 }
 
 var _ map[api.Round]bool
@@ -2595,6 +2795,7 @@ func _(x api.Row) {
 	var _ *bool = &x.Erased
 	var _ *map[string]string = &x.Assets
 	var _ *api.MadeBy = &x.MadeBy
+	var _ *api.InBlock = &x.InBlock
 	var _ *api.Described = &x.Described
 }
 func _(x api.RowFactor) {
@@ -2617,6 +2818,7 @@ func _(x api.RowsHeader) {
 	var _ *map[string][]string = &x.Levels
 	var _ *bool = &x.Provenance
 	var _ *bool = &x.Assets
+	var _ *bool = &x.Blocks
 	var _ *string = &x.QuotaBy
 }
 func _(x api.Rule) {
@@ -2630,6 +2832,7 @@ var _ = map[bool]int{false: 0, api.RuleEnded == "ended": 1}
 var _ = map[bool]int{false: 0, api.RuleFailures == "failures": 1}
 var _ = map[bool]int{false: 0, api.RuleGenerator == "generator": 1}
 var _ = map[bool]int{false: 0, api.RuleLimit == "limit": 1}
+var _ = map[bool]int{false: 0, api.RuleNight == "night": 1}
 var _ = map[bool]int{false: 0, api.RuleOverdue == "overdue": 1}
 var _ = map[bool]int{false: 0, api.RulePhotographs == "photographs": 1}
 var _ = map[bool]int{false: 0, api.RuleVersion == "version": 1}
@@ -2711,6 +2914,14 @@ var _ func(*api.Servers, string) = (*api.Servers).Failed
 var _ func(*api.Servers) string = (*api.Servers).String
 var _ func(*api.Servers) []string = (*api.Servers).Turn
 
+func _(x api.SetAlertStatus) {
+	var _ *string = &x.Status
+	var _ *string = &x.SilencedUntil
+	var _ *api.Steer = &x.Steer
+}
+
+var _ map[api.SetAlertStatus]bool
+
 func _(x api.SetBudget) {
 	var _ *api.BudgetTerms = &x.BudgetTerms
 	var _ *api.Steer = &x.Steer
@@ -2726,6 +2937,15 @@ func _(x api.SetDeadline) {
 }
 
 var _ map[api.SetDeadline]bool
+
+func _(x api.SetKeys) {
+	var _ **int = &x.KeepRounds
+	var _ **bool = &x.FollowDeployment
+	var _ *string = &x.Weights
+	var _ *api.Steer = &x.Steer
+}
+
+var _ map[api.SetKeys]bool
 
 func _(x api.SetSummary) {
 	var _ *string = &x.Task
@@ -3097,6 +3317,7 @@ func _(x api.ThumbnailOptions) {
 	var _ *int = &x.Window
 	var _ *int = &x.Level
 	var _ *string = &x.Missed
+	var _ *int = &x.Frame
 }
 
 var _ map[api.ThumbnailOptions]bool
@@ -3367,6 +3588,7 @@ func _(x api.Worker) {
 	var _ *[]string = &x.Generators
 	var _ *uint64 = &x.Committed
 	var _ *uint64 = &x.Rejected
+	var _ *int = &x.GPUsPerSlot
 	var _ *float64 = &x.Rate
 	var _ *string = &x.Standing
 	var _ *string = &x.Why

@@ -23,6 +23,7 @@ func _(x gpuworker.AgentOptions) {
 	var _ *string = &x.Token
 	var _ *string = &x.Name
 	var _ *int = &x.Slots
+	var _ *int = &x.GPUsPerSlot
 	var _ *string = &x.Type
 	var _ *int64 = &x.Memory
 	var _ *loop.Pool = &x.Pool

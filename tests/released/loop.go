@@ -261,6 +261,7 @@ func _(x loop.Campaign) {
 	var _ *bool = &x.FollowDeployment
 	var _ *string = &x.Weights
 	var _ *string = &x.RetiredSamples
+	var _ *int = &x.KeepRounds
 }
 
 var _ func(*loop.Campaign, *loop.Progress, loop.Extent) (samples uint64, rounds int, reason string) = (*loop.Campaign).Afford
@@ -462,6 +463,8 @@ func _(x loop.ContentRecord) {
 
 var _ map[loop.ContentRecord]bool
 var _ func(k float64, n float64, otherK float64, otherN float64) loop.Interval = loop.Contrast
+var _ loop.PartKind = loop.CorrectionParts
+var _ = map[bool]int{false: 0, loop.CorrectionParts == "corrections": 1}
 
 func _(x loop.Cost) {
 	var _ *loop.Slice = &x.Slice
@@ -1036,6 +1039,7 @@ func _(x loop.Hold) {
 var _ map[loop.Hold]bool
 
 func _(x loop.ImportedSample) {
+	var _ *int = &x.Round
 	var _ *uint64 = &x.Index
 	var _ *loop.Digest = &x.Digest
 	var _ *string = &x.Example
@@ -1479,6 +1483,10 @@ func _(x loop.Outcome) {
 	var _ **float64 = &x.RewardSpread
 	var _ **loop.Observation = &x.Observed
 	var _ *string = &x.NewValues
+	var _ *int64 = &x.CapturedAt
+	var _ *string = &x.CapturedBy
+	var _ *int64 = &x.FirstPostedAt
+	var _ *bool = &x.Correction
 }
 
 var _ func(*loop.Outcome) loop.PartKind = (*loop.Outcome).Kind
@@ -1761,6 +1769,7 @@ var _ map[loop.Post]bool
 func _(x loop.PostRows) {
 	var _ *loop.Post = &x.Post
 	var _ *[]loop.Outcome = &x.Rows
+	var _ *uint64 = &x.AfterSeal
 }
 
 var _ func(*loop.PostRows) loop.PartKind = (*loop.PostRows).Kind
@@ -2466,6 +2475,7 @@ func _(x loop.Space) {
 	var _ = &x.FailureLimits
 	var _ *string = &x.Approve
 	var _ *string = &x.Visibility
+	var _ *string = &x.StoreAnswers
 	var _ **loop.AssetList = &x.Assets
 }
 
@@ -2770,6 +2780,7 @@ func _(x loop.Worker) {
 	var _ *string = &x.Name
 	var _ *string = &x.Process
 	var _ *int = &x.Slots
+	var _ *int = &x.GPUsPerSlot
 	var _ *string = &x.Type
 	var _ *int64 = &x.Memory
 	var _ *loop.Pool = &x.Pool
