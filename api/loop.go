@@ -32,7 +32,7 @@ type Night struct {
 	Photographs *NightPhotographs `json:"photographs,omitempty" doc:"Omitted if the loop has no folder of photographs"`
 	Round       string            `json:"round,omitempty" example:"signs-nightly-1@7" doc:"The dataset version with the night's samples"`
 	Model       *NightModel       `json:"model,omitempty"`
-	Figures     []ModelFigure     `json:"figures,omitempty" doc:"Those of the night's model, and of the model in production"`
+	Figures     []ModelFigure     `json:"figures,omitempty" doc:"Those of the night's model, and of earlier ones that it has measured"`
 	Comparisons []NightComparison `json:"comparisons,omitempty" doc:"The evidence of the decision"`
 
 	Generated       uint64  `json:"generated,omitempty" doc:"The new samples"`
@@ -66,6 +66,7 @@ type ModelFigure struct {
 	Model         string      `json:"model"`
 	EvalSet       string      `json:"eval_set"`
 	Random        bool        `json:"random,omitempty" doc:"The set has random recent photographs, and is not the fixed set"`
+	Measured      bool        `json:"measured,omitempty" doc:"The command predict has applied the model's file. Otherwise the trainer has reported the figure"`
 	Metric        string      `json:"metric,omitempty" doc:"Omitted for accuracy"`
 	LowerIsBetter bool        `json:"lower_is_better,omitempty"`
 	Value         float64     `json:"value"`

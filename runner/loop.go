@@ -57,6 +57,8 @@ type loopTerms struct {
 	// Tests identifies the evaluation data, and TestVersion counts their editions.
 	Tests       string `json:"tests,omitempty"`
 	TestVersion int    `json:"test_version,omitempty"`
+	// IsMeasured is set if the command predict gives that edition's results on the fixed set.
+	IsMeasured bool `json:"measured,omitempty"`
 	// DueRandomLabels counts those that a change of the photographs calls for, and that no night has asked for yet.
 	DueRandomLabels int `json:"due_random_labels,omitempty"`
 	// PhotographAlerts has the IDs of the alerts on the photographs that were open on the last night.

@@ -58,6 +58,7 @@ type nightRun struct {
 	stateDir string
 	local    nightState
 
+	fixed fixedSet
 	night api.Night
 	notes []string
 	// randomCount is the number of random labels on which the models are measured.
@@ -73,10 +74,6 @@ type nightState struct {
 	Files map[string]string
 	// Classes are those of the last training, by their numbers.
 	Classes map[int]string
-	// NamesImages is set if that training's results name their files, and HasFurtherTests if it was given random labels.
-	NamesImages, HasFurtherTests bool
-	// IgnoresVal is set if the last training that was given such labels has reported on none.
-	IgnoresVal bool
 }
 
 // PlayNight plays one night of a project's loop, and calls show. It repeats no step that an earlier attempt has finished.
@@ -291,7 +288,7 @@ func (r *nightRun) takeSteps(ctx context.Context) error {
 }
 
 // readRealData reads the project's own labelled data, and notices a new edition of the evaluation data.
-func (r *nightRun) readRealData(ctx context.Context) error {
+func (r *nightRun) readRealData(ctx context.Context) (err error) {
 	r.BaseCampaign.Space = r.name
 	r.tests = checks.NewTests(r.Project, r.WarnOnce)
 	r.tests.CacheFile = filepath.Join(r.stateDir, "fingerprints.cache")
@@ -308,13 +305,22 @@ func (r *nightRun) readRealData(ctx context.Context) error {
 		return err
 	}
 
-	if tests := r.EvaluationDigest(); tests != r.terms.Tests {
-		r.terms.Tests = tests
-		r.terms.TestVersion++
-		if r.terms.TestVersion > 1 {
-			r.night.Edit = "the evaluation data"
-		}
+	r.fixed, err = r.readFixedSet()
+	if err != nil {
+		return err
 	}
+
+	// The trainer's results and those of predict are never compared, so a change between them begins an edition too.
+	tests := r.EvaluationDigest()
+	isMeasured := r.fixed.examples != nil
+	if tests != r.terms.Tests && r.terms.TestVersion > 0 {
+		r.night.Edit = "the evaluation data"
+	}
+	if tests != r.terms.Tests || isMeasured != r.terms.IsMeasured {
+		r.terms.TestVersion++
+	}
+	r.terms.Tests = tests
+	r.terms.IsMeasured = isMeasured
 	return nil
 }
 

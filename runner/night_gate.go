@@ -30,26 +30,38 @@ const (
 	minForTotals = auditLabels
 )
 
-// measure evaluates the models on the recent random labels, and notes their figures.
+// measure evaluates the models on the recent random labels, and notes their figures on these and on the fixed set.
 func (r *nightRun) measure(ctx context.Context) error {
 	if err := r.noticeChange(ctx); err != nil {
 		return err
 	}
+	if r.night.Photographs != nil {
+		r.night.Photographs.CanMeasure = r.Predict != ""
+	}
+
+	r.night.Figures = nil
+	edition := r.trainer.ProjectSet(ctx, r.fixed.name, r.terms.TestVersion).EvalSet
+	if err := r.addFigure(ctx, &r.night, edition); err != nil {
+		return err
+	}
+	if own := promotion.FixedFigure(&r.night); own != nil {
+		isNew, err := r.remeasureProduction(ctx, own.EvalSet)
+		if isNew && err == nil {
+			err = r.addFigure(ctx, r.standing.Production(), own.EvalSet)
+		}
+		if err != nil {
+			return err
+		}
+	}
+
 	measured, err := r.postRandomResults(ctx)
 	if err != nil {
 		return err
 	}
-	if r.night.Photographs != nil {
-		r.night.Photographs.CanMeasure = r.Predict != "" || (r.canExtendValidation() && !r.local.IgnoresVal)
-	}
-
-	r.night.Figures = nil
 	for _, night := range measured {
-		figures, err := r.figuresOf(ctx, night)
-		if err != nil {
+		if err := r.addFigure(ctx, night, r.randomSetVersion()); err != nil {
 			return err
 		}
-		r.night.Figures = append(r.night.Figures, figures...)
 	}
 	return nil
 }
@@ -71,48 +83,31 @@ func (r *nightRun) predict(ctx context.Context, night *api.Night, images string)
 	return r.trainer.RunPredict(ctx, absolute(model), absolute(images), results)
 }
 
-// figuresOf returns a model's figure on tonight's random labels. For tonight's model, it adds that on the fixed set.
-func (r *nightRun) figuresOf(ctx context.Context, night *api.Night) (figures []api.ModelFigure, _ error) {
+// addFigure notes the figure of a night's model on a set, if it has one. A set without a version matches any.
+func (r *nightRun) addFigure(ctx context.Context, night *api.Night, set string) error {
 	status, err := r.client.Status(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	wanted := []string{r.randomSetVersion()}
-	if night.Day == r.night.Day {
-		wanted = append(wanted, r.fixedSet())
-	}
 	for _, metric := range r.headlineMetrics() {
 		rows, err := queryRows[setFigure](ctx, r.client, r.name, status.Sequence, func(schema string) string {
 			return queries.Text("set_figures", schema, r.name, night.Day, metric.Name, loop.NoEvalSet,
 				aggregate.WholeSet, aggregate.ClassPrefix)
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 
-		isPending := false
-		for _, row := range rows {
-			i := slices.IndexFunc(wanted, func(set string) bool { return set == row.EvalSet || set == humanize.Unversioned(row.EvalSet) })
-			isPending = isPending || (i >= 0 && row.Value == nil)
-			if i >= 0 && row.Value != nil {
-				figures = append(figures, r.newFigure(night.Model.Name, metric, row))
-				wanted = slices.Delete(wanted, i, i+1)
-			}
-		}
-		if !isPending {
+		row, found := lists.First(rows, func(row setFigure) bool {
+			return row.Value != nil && (set == row.EvalSet || set == humanize.Unversioned(row.EvalSet))
+		})
+		if found {
+			r.night.Figures = append(r.night.Figures, r.newFigure(night.Model.Name, metric, row))
 			break
 		}
 	}
-	return figures, nil
-}
-
-// fixedSet returns the project's set for verdicts: one that does not steer, if there is one.
-func (r *nightRun) fixedSet() string {
-	sets := lists.SortedKeys(r.Script.Sets())
-	heldOut := lists.Filter(sets, func(set string) bool { return !r.LearnsFrom(set) && set != r.BaseCampaign.Name })
-	named, _ := lists.First(heldOut, func(set string) bool { return set == "held-out" || set == "test" })
-	return humanize.Unversioned(cmp.Or(slices.Concat([]string{named}, heldOut, sets)...))
+	return nil
 }
 
 // headlineMetrics returns the metrics that may give a figure, in order of preference.
@@ -145,6 +140,7 @@ func (r *nightRun) newFigure(model string, metric loop.Metric, row setFigure) ap
 		lower, upper := statistics.Wilson(figure.Value*examples, examples)
 		figure.Interval = &[2]float64{lower, upper}
 	}
+	figure.Measured = figure.Random || r.fixed.examples != nil
 	if figure.Random { // a total has no examples of its own
 		figure.Examples = r.randomCount
 	}
@@ -171,7 +167,8 @@ func (r *nightRun) compare(ctx context.Context) error {
 			}
 		}
 	}
-	r.standing.Decide(&r.night, undecided, r.Nightly.Approve)
+	doubt := cmp.Or(r.fixed.doubt, humanize.Optional("it cannot be compared with the model in production: %s", undecided))
+	r.standing.Decide(&r.night, promotion.Conditions{Doubt: doubt, Classes: len(r.local.Classes), NeedsApproval: r.Nightly.Approve})
 	return nil
 }
 

@@ -17,8 +17,7 @@ import (
 	"hone/runner/training/trainer"
 )
 
-// This file measures models on the random labels since the photographs last changed. The command predict does that for
-// two models. Without it, the images join {data}/val, and the training's own results measure tonight's model.
+// This file has the command predict measure two models on the random labels since the photographs last changed.
 
 const (
 	// randomSet is the evaluation set of the random labels.
@@ -50,36 +49,6 @@ func (r *nightRun) dueRandomLabels() int {
 	return r.terms.DueRandomLabels
 }
 
-// canExtendValidation reports whether results on further images in {data}/val can be told from the project's own. A
-// total or a position could not. The last training shows that.
-func (r *nightRun) canExtendValidation() bool {
-	return r.Predict == "" && r.Script.Format == "imagefolder" && r.Script.Validation != "" && r.local.NamesImages
-}
-
-func isRandomImage(name string) bool { return strings.Contains(name, "_"+randomName+"-") }
-
-// furtherTests returns the classes of the random photographs that the training is to test, by their paths.
-func (r *nightRun) furtherTests(ctx context.Context) (map[string]string, error) {
-	if !r.canExtendValidation() || r.night.Edit != "" { // an edited script may report only a total
-		return nil, nil //nolint:nilnil // there are none
-	}
-	set, _, err := r.randomLabels(ctx)
-	if err != nil || set == nil {
-		return nil, err
-	}
-	answers, err := set.Answers()
-	if err != nil {
-		return nil, err
-	}
-
-	classes := map[string]string{}
-	for _, answer := range answers {
-		path, _ := filepath.Abs(answer.Example) // the working directory is the project's
-		classes[path] = answer.Class
-	}
-	return classes, nil
-}
-
 // randomLabels returns the random labels since the photographs last changed, or nil, and a folder of their images.
 func (r *nightRun) randomLabels(ctx context.Context) (_ *labelled.Set, images string, _ error) {
 	if r.night.Photographs == nil || r.night.Photographs.Changed {
@@ -100,23 +69,19 @@ func (r *nightRun) randomLabels(ctx context.Context) (_ *labelled.Set, images st
 	return r.writeAnswers(ctx, randomName, lists.Head(rows, maxRandomLabels))
 }
 
-// postRandomResults posts the results on the random labels, and returns the nights whose models need new figures.
+// postRandomResults posts the results on the random labels, and returns the nights whose models have them.
 func (r *nightRun) postRandomResults(ctx context.Context) (measured []*api.Night, _ error) {
-	measured = []*api.Night{&r.night}
-	if r.Predict == "" && !r.canExtendValidation() {
-		return measured, nil
+	if r.Predict == "" {
+		return nil, nil
 	}
 	set, images, err := r.randomLabels(ctx)
 	if err != nil || set == nil {
-		return measured, err
+		return nil, err
 	}
-	random := r.asEvaluationSet(set)
-	if r.Predict == "" {
-		return measured, r.postFurtherTests(ctx, random)
-	}
+	r.randomCount = int64(len(set.Examples))
 
 	// The model in production is first, so that the alerts watch its results.
-	r.randomCount = int64(len(set.Examples))
+	measured = []*api.Night{&r.night}
 	if production := r.standing.Production(); production != nil {
 		if err := r.results.Keep(production); err != nil {
 			r.Warnf("The model in production is not measured on the random labels: %v.", err)
@@ -124,12 +89,14 @@ func (r *nightRun) postRandomResults(ctx context.Context) (measured []*api.Night
 			measured = []*api.Night{production, &r.night}
 		}
 	}
+
+	random := r.asEvaluationSet(set)
 	for _, night := range measured {
 		predictions, err := r.predict(ctx, night, images)
 		if err != nil {
 			return nil, err
 		}
-		if err := r.postPredictions(ctx, night.Model.Name, predictions, random); err != nil {
+		if _, err := r.postPredictions(ctx, night.Model.Name, predictions, random); err != nil {
 			return nil, err
 		}
 	}
@@ -137,30 +104,17 @@ func (r *nightRun) postRandomResults(ctx context.Context) (measured []*api.Night
 }
 
 // postPredictions also accepts a classifier's table that has only a score for each class.
-func (r *nightRun) postPredictions(ctx context.Context, model, table string, random *trainer.Labelled) error {
-	failure := r.trainer.PostPredictions(ctx, model, table, random)
+func (r *nightRun) postPredictions(ctx context.Context, model, table string, on *trainer.Labelled) (int64, error) {
+	examples, failure := r.trainer.PostPredictions(ctx, model, table, on)
 	if failure == nil || r.Script.Format != "imagefolder" {
-		return failure
+		return examples, failure
 	}
 
-	topClasses, err := nightly.WriteTopClasses(table, random.Has, r.offeredClasses())
-	if err != nil || topClasses == "" || r.trainer.PostPredictions(ctx, model, topClasses, random) != nil {
-		return failure
+	topClasses, _ := nightly.WriteTopClasses(table, on.Has, r.offeredClasses()) // the first error says more
+	if topClasses == "" {
+		return 0, failure
 	}
-	return nil
-}
-
-// postFurtherTests posts the training's own results on the random labels.
-func (r *nightRun) postFurtherTests(ctx context.Context, random *trainer.Labelled) (err error) {
-	if !r.local.HasFurtherTests {
-		return nil
-	}
-	r.randomCount, err = r.trainer.PostFurtherTests(ctx, r.modelName(), r.results.OfNight(r.night.Day), random)
-	if err != nil {
-		return err
-	}
-	r.local.IgnoresVal = r.randomCount == 0
-	return r.saveLocal()
+	return r.trainer.PostPredictions(ctx, model, topClasses, on)
 }
 
 func (r *nightRun) asEvaluationSet(set *labelled.Set) *trainer.Labelled {

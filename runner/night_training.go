@@ -49,27 +49,30 @@ func (r *nightRun) train(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tests, err := r.furtherTests(ctx)
-	if err != nil {
-		return err
-	}
 	dir, err := filepath.Abs(r.results.OfNight(r.night.Day))
 	if err != nil {
 		return err
 	}
 
 	training := &trainer.Night{
-		Dir:           dir,
-		Number:        r.night.Number,
-		Version:       r.night.Day,
-		Dataset:       r.night.Round,
-		Further:       further,
-		Answers:       answers,
-		SetVersion:    r.terms.TestVersion,
-		FurtherTests:  tests,
-		IsFurtherTest: isRandomImage,
+		Dir:        dir,
+		Number:     r.night.Number,
+		Version:    r.night.Day,
+		Dataset:    r.night.Round,
+		Further:    further,
+		Answers:    answers,
+		SetVersion: r.terms.TestVersion,
+		HoldsOut:   r.fixed.holdsOut,
 	}
-	training.BeforeSeal = func(data *export.Folder) error { return r.describeModel(ctx, training, data) }
+	if r.fixed.examples != nil {
+		training.MeasuredSet = r.fixed.name
+	}
+	training.BeforeSeal = func(data *export.Folder) (int64, error) {
+		if err := r.describeModel(ctx, training, data); err != nil || r.fixed.examples == nil {
+			return 0, err
+		}
+		return r.measureOnFixedSet(ctx, &r.night)
+	}
 	r.trainer.CheckData = func(ctx context.Context, line string, _ int, folder *export.Folder) error {
 		return r.checkTrainingData(ctx, line, 0 /* no rounds are read */, folder)
 	}
@@ -85,11 +88,7 @@ func (r *nightRun) train(ctx context.Context) error {
 		Terms:      fmt.Sprint(behaviours.Latest),
 		History:    project.DigestOfValues(r.sources.TrainingInputs(), r.night.Round)[:8],
 	}
-	if err := r.withOutputs(dir, func() error { return r.trainer.RunNight(ctx, job, training) }); err != nil {
-		return err
-	}
-	r.local.NamesImages = training.NamesImages
-	return r.saveLocal()
+	return r.withOutputs(dir, func() error { return r.trainer.RunNight(ctx, job, training) })
 }
 
 // withOutputs runs commands whose files are no edits. It keeps the user's files that they move into dir (C42).
@@ -167,6 +166,5 @@ func (r *nightRun) describeModel(ctx context.Context, training *trainer.Night, d
 	r.night.TrainingSeconds += r.trainer.Elapsed().Seconds()
 
 	r.local.Classes = data.Classes
-	r.local.HasFurtherTests = len(training.FurtherTests) > 0
 	return errors.Join(r.saveLocal(), r.record(ctx))
 }

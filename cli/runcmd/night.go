@@ -27,8 +27,9 @@ func NightCommand() *cli.Command {
 		Usage:     "generate samples, train tonight's model, and promote or refuse it",
 		ArgsUsage: "[DIR]",
 		Description: `Plays one night of the project in DIR, which needs the key nightly. It imports the new photographs,
-generates samples like them, trains a model, and promotes it unless it is significantly worse. It then
-asks for a few labels, and exits. DIR/hone-results/production has the promoted model. See docs/nightly.md.
+generates samples like them, trains a model, tests its file with the command predict, and promotes it
+unless it is significantly worse. It then asks for a few labels, and exits. DIR/hone-results/production has
+the promoted model. See docs/nightly.md.
 
 A refused model is no error. After a failure, production keeps its model, and the same command continues
 the night. A finished night is not repeated.
@@ -166,11 +167,11 @@ func ProductionCommands() []*cli.Command {
 			"Approves a waiting model, or accepts the loss of a refused one. Later models are compared with this one.",
 			`promote 2026-12-03 --reason "the test set has changed"`),
 		command(api.LoopRollback, "", "put the previous promoted model back into production",
-			"The next night can promote a new model again, unless production is held.",
+			"Production is then held until hone model release, because the next model may have the same fault.",
 			`rollback --reason "too slow on the device"`),
 		command(api.LoopHold, "", "keep the model in production until it is released",
 			"The nights go on, but promote no model.", `hold --reason "audit week"`),
-		command(api.LoopRelease, "", "let the nights promote models again", "Ends a hold.", "release"),
+		command(api.LoopRelease, "", "let the nights promote models again", "Ends a hold, also that of a rollback.", "release"),
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"unicode"
@@ -16,7 +15,6 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/imagefile"
 )
 
 // This file reads a table whose rows are examples, samples or observations.
@@ -96,9 +94,8 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 		}
 	}
 
-	if holdsOutcomes && r.Training != nil && r.Training.SkipsExample != nil {
-		isOwn := func(_ int64, outcome row) bool { return !r.Training.SkipsExample(outcome.text(exampleField)) }
-		if err := r.keepRows(isOwn); err != nil || r.results.Rows == 0 {
+	if holdsOutcomes && r.Training != nil && r.Training.Original != nil {
+		if err := r.editRows(r.nameOriginal); err != nil {
 			return err
 		}
 	}
@@ -179,12 +176,8 @@ func (r *reading) checkExamples() error {
 	seen := map[key]bool{}
 	defer func() { r.results.Distinct = int64(len(seen)) }()
 
-	r.results.NamesImages = true
 	return r.editSampleRows(func(outcome row) error {
 		dropLongAnswers(outcome)
-		if outcome[sampleField] == nil && !imagefile.HasExtension(path.Ext(outcome.text(exampleField))) {
-			r.results.NamesImages = false
-		}
 		if outcome[sampleField] != nil {
 			if err := r.nameTestedSample(outcome); err != nil {
 				return err
@@ -245,6 +238,14 @@ func (r *reading) editSampleRows(edit func(row) error) error {
 			return write(outcome)
 		})
 	})
+}
+
+// nameOriginal changes a row that names the copy of a test image to name that image.
+func (r *reading) nameOriginal(outcome row) error {
+	if name := outcome.text(exampleField); name != "" {
+		outcome[exampleField] = r.Training.Original(name)
+	}
+	return nil
 }
 
 // nameSample changes a row that names a file of {data} to have the sample's digest.

@@ -68,8 +68,8 @@ type Training struct {
 	Sample func(file string) (digest loop.Digest, place loop.Place, ok bool)
 	// IsReal, if set, reports whether such a file belongs to a real example instead.
 	IsReal func(file string) bool
-	// SkipsExample, if set, selects the examples of a table that belong to another evaluation set.
-	SkipsExample func(name string) bool
+	// Original, if set, returns the file of the ground truth whose copy a table names, or else that name.
+	Original func(name string) string
 	// ConvertedTruth is the COCO file into which the ground truth was converted for the trainer, or "".
 	ConvertedTruth string
 	// Earlier is the [Results].Margins of an earlier model on the same set.
@@ -89,8 +89,6 @@ type Results struct {
 	// Distinct is the number of different examples and totals, and Unseen that of the samples that are marked as unseen.
 	// Both are set only with [Options].Training.
 	Distinct, Unseen int64
-	// NamesImages is set, only with [Options].Training, if each row names a sample or the file of an image.
-	NamesImages bool
 	// Origin is equal for two files' results if they summarise the same examples. It is empty if the rows name these.
 	Origin  string
 	Margins *summary.Margins

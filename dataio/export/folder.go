@@ -45,8 +45,8 @@ type Folder struct {
 	Validation string
 	// Reading says how to read them.
 	Reading realdata.Options
-	// FurtherTests has the classes of more images for val, by their absolute paths. It needs class folders in Validation.
-	FurtherTests map[string]string
+	// HoldsOut gives the trainer some of the samples to validate on, instead of those data. See [CanHoldOut].
+	HoldsOut bool
 	// Mixing, if set, adds real examples to the samples.
 	Mixing *Mixing
 	// TestMasks has the paths of the masks in each folder of evaluation data.
@@ -198,6 +198,14 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	if err := f.loadValidation(); err != nil {
 		return err
 	}
+	if err := f.complete(ctx, e, keys); err != nil || !f.HoldsOut {
+		return err
+	}
+	return f.holdOut()
+}
+
+// complete adds the validation data, and the files that list the samples and their classes.
+func (f *Folder) complete(ctx context.Context, e *Export, keys []string) error {
 	if f.Format == imageFolder {
 		return f.completeClassFolders(f.presentClasses())
 	}

@@ -76,7 +76,7 @@ func (f *Folder) linkFiles(root string, files []string, rename func(string) stri
 func (f *Folder) linkClassFolders(classes, folders, spelled []string) error {
 	root := f.real.ClassRoot()
 	passesOriginals := f.Reading.Behaviours.PassesOriginals
-	isUsersFolder := len(f.FurtherTests) == 0 && slices.Equal(folders, classes)
+	isUsersFolder := slices.Equal(folders, classes)
 	if isUsersFolder && (passesOriginals || hasOnlyExamples(f.real, root, classes)) {
 		return os.Symlink(f.real.Path(root), filepath.Join(f.Dir, validationDir))
 	}
@@ -85,9 +85,6 @@ func (f *Folder) linkClassFolders(classes, folders, spelled []string) error {
 		if err := os.MkdirAll(filepath.Join(f.Dir, validationDir, class), 0o777); err != nil {
 			return err
 		}
-	}
-	if err := f.linkFurtherTests(classes); err != nil {
-		return err
 	}
 
 	exists := lists.Set(f.real.Paths)
@@ -109,20 +106,6 @@ func (f *Folder) linkClassFolders(classes, folders, spelled []string) error {
 		}
 		return ""
 	})
-}
-
-// linkFurtherTests links the FurtherTests into val. It skips those of other classes, which would renumber the classes.
-func (f *Folder) linkFurtherTests(classes []string) error {
-	for file, class := range f.FurtherTests {
-		if !slices.Contains(classes, class) {
-			continue
-		}
-		link := filepath.Join(f.Dir, validationDir, class, withUsualExtension(filepath.Base(file)))
-		if err := os.Symlink(file, link); err != nil {
-			return fmt.Errorf("link the validation data: %w", err)
-		}
-	}
-	return nil
 }
 
 // hasOnlyExamples reports whether a reader of class folders finds exactly the classes and the set's examples below root.

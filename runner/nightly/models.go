@@ -20,7 +20,7 @@ import (
 	"hone/verdicts/promotion"
 )
 
-// The files of the last keptNights nights stay, and so do the last keptModels promoted models.
+// The files of the last keptNights nights stay, and so do the last keptModels promoted models. Some models stay for good.
 const (
 	keptNights = 7
 	keptModels = 7
@@ -199,17 +199,26 @@ func (r Results) Publish(n *api.Night) error {
 // nightFile matches the names of a night's folders, and of its log.
 var nightFile = regexp.MustCompile(`^(?:earlier-\d+-)?(\d{4}-\d\d-\d\d)(?:\.log|\.partial)?$`)
 
-// Prune deletes the files of the loop's older nights, and its older promoted models.
+// Prune deletes the files of the loop's older nights, and its older models, except the lasting ones.
 func (r Results) Prune(s *promotion.Standing) (err error) {
 	daysOf := func(nights []*api.Night) map[string]bool {
 		return lists.Set(lists.Map(nights, func(n *api.Night) string { return n.Day }))
 	}
+	lasting := s.Lasting()
+	for _, n := range lasting { // a model that was never promoted has no copy yet
+		if !filetree.Exists(r.copyDir(n.Day)) && filetree.Exists(n.Model.Path) {
+			if err := r.Keep(n); err != nil {
+				return err
+			}
+		}
+	}
+
 	isOfLoop := daysOf(s.Nights)
 	isRecent := daysOf(lastOf(s.Nights, keptNights))
 	isKeptIn := map[string]map[string]bool{
 		r.Dir:                             isRecent,
 		filepath.Join(r.Dir, logsDir):     isRecent,
-		filepath.Join(r.Dir, promotedDir): daysOf(slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels))),
+		filepath.Join(r.Dir, promotedDir): daysOf(slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels), lasting)),
 	}
 
 	for dir, isKept := range isKeptIn {

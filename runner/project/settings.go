@@ -51,7 +51,7 @@ type Settings struct {
 
 	// Nightly is nil without the key.
 	Nightly *NightlyKey `json:"nightly" example:"{photographs: /srv/camera, samples: 200, ask: 5, model: best.pt}" doc:"What hone night does. See docs/nightly.md."`
-	Predict string      `json:"predict" example:"python3 predict.py {model} {images} {results}" doc:"The shell command that applies a model to a folder of photographs, for hone night."`
+	Predict string      `json:"predict" example:"python3 predict.py {model} {images} {results}" doc:"The shell command that applies a model to a folder of examples. Without it, each model of hone night waits for a person."`
 
 	Script `json:",inline"`
 }

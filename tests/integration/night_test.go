@@ -24,7 +24,7 @@ import (
 )
 
 // nightTrainer stands in for a training, and for predict. The file plan says how it goes, and the model has that word. A
-// sound model takes an image for class b if its size is odd.
+// sound model takes an image for class b if its size is odd. The training always reports the results of a sound model.
 const nightTrainer = `import sys
 from pathlib import Path
 is_training = sys.argv[1] == "train"
@@ -35,7 +35,7 @@ if plan == "fails":
 if is_training:
     (results / "model").write_text(plan)
     (results / "written").write_text(str(sum(f.stat().st_mtime >= Path("plan").stat().st_mtime for f in data.glob("train/*/[rf][!e]*"))))
-rows = [f"{f},{'ab'[(f.stat().st_size + (plan == 'ruined')) % 2]},{f.stat().st_size}\n" for f in data.glob("val/*/*" if is_training else "*")]
+rows = [f"{f},{'ab'[(f.stat().st_size + (plan == 'ruined' and not is_training)) % 2]},{f.stat().st_size}\n" for f in data.glob("val/*/*" if is_training else "*")]
 (results / "outcomes.csv").write_text("file,prediction,margin\n" + "".join(rows))
 `
 
@@ -174,6 +174,7 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 	p.hone(cmdutil.ExitOK, "model", "rollback", "--reason", "too slow")
 	p.requireFile("hone-results/production/model", "first")
 	p.requireFile("uploaded", "first")
+	requireOutput(t, fmt.Sprint(p.play(4, "fourth", api.NightWaiting, "first").Loop.Steps), "rolled back", "hone model release")
 }
 
 func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {
@@ -199,15 +200,15 @@ func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {
 	}
 
 	noError(t, os.RemoveAll(filepath.Join(p.dir, "test")))
-	p.photograph("test", 20, true)
-	replaced := p.play(3, "third", api.NightWaiting, "first").Night
-	if !strings.Contains(replaced.Reason, "cannot be compared") || len(replaced.Model.TrainedOn) != 1 {
+	p.photograph("test", 40, true)
+	replaced := p.play(3, "ruined", api.NightRefused, "first").Night
+	if !strings.Contains(replaced.Reason, "held-out@2: 0.0% instead of 100.0%") || len(replaced.Model.TrainedOn) != 1 {
 		t.Errorf("with another test set, and after the first campaign's window: %+v, %+v", replaced, replaced.Model)
 	}
 	p.hone(cmdutil.ExitConflict, "night", "--date", "2025-02-01")
 
 	for page, texts := range map[string][]string{
-		"/":                {"c-nightly@2025-03-01 was promoted", "waits for a person"},
+		"/":                {"c-nightly@2025-03-01 was promoted", "on the 40 examples"},
 		"/loops/c-nightly": {"looks right", "Edited: generator.py.", `class="fixed" d="M0,`},
 	} {
 		response, err := http.Get(p.server + page)
@@ -359,42 +360,47 @@ func TestALoopIsAsPrivateAsItsSpaceC39(t *testing.T) {
 	}
 }
 
-func TestWithoutPredictTheTrainingIsTestedOnTheRandomLabels(t *testing.T) {
-	long.Large(t)
+func (p *nightProject) editSettings(pattern, replacement string) {
+	p.t.Helper()
+	settings, err := os.ReadFile(filepath.Join(p.dir, "hone.yaml"))
+	noError(p.t, err)
+	writeProjectFile(p.t, p.dir, "hone.yaml", regexp.MustCompile(pattern).ReplaceAllString(string(settings), replacement))
+}
+
+func TestAModelWaitsUntilHoneCanTestItsFileC51(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
-	for name, c := range map[string]struct {
-		old, replacement string
-		wantRandom       int64
-	}{
-		"its rows name files":      {wantRandom: 4},
-		"its rows omit the folder": {`f"{f},`, `f"{f.name},`, 4},
-		"it ignores val":           {`data.glob("val/*/*"`, `Path().glob("test/*/*"`, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := newNightProject(t, "photographs: camera, ask: 3")
-			settings, err := os.ReadFile(filepath.Join(p.dir, "hone.yaml"))
-			noError(t, err)
-			writeProjectFile(t, p.dir, "hone.yaml", regexp.MustCompile(`predict: '.*?', `).ReplaceAllString(string(settings), ""))
-			writeProjectFile(t, p.dir, "train.py", strings.Replace(nightTrainer, c.old, c.replacement, 1))
+	p := newNightProject(t, "keep: 2")
+	p.editSettings(`(predict: '.*?',) `, "\n # $1\n ")
 
-			var night api.Night
-			for number := 1; number <= 3; number++ {
-				p.photograph("camera/"+dayOfNight(number), 30, false)
-				night = p.play(number, "sound", api.NightPromoted, "sound").Night
-				p.sortPhotographs()
-			}
+	untested := p.play(1, "ruined", api.NightWaiting, "")
+	requireOutput(t, untested.Night.Reason, "add the key predict")
+	stdout, _ := p.hone(cmdutil.ExitOK, "model", "promote", dayOfNight(1), "--reason", "looks right")
+	requireOutput(t, stdout, "100.0% accuracy", "as the trainer reports")
 
-			examples := map[bool]int64{}
-			for _, figure := range night.Figures {
-				examples[figure.Random] = figure.Examples
-			}
-			if examples[false] != 60 || examples[true] != c.wantRandom || night.Photographs.CanMeasure != (c.wantRandom > 0) {
-				t.Errorf("want 60 fixed and %d random examples, got %+v and %+v", c.wantRandom, night.Figures, night.Photographs)
-			}
-			if c.wantRandom > 0 && !strings.Contains(fmt.Sprint(night.Comparisons), "random-labels") {
-				t.Errorf("the random labels were not compared: %+v", night.Comparisons)
-			}
-		})
+	// The model in production is measured too, so its false figure does not keep a sound model out.
+	p.editSettings(`# predict`, "predict")
+	comparisons := p.play(2, "sound", api.NightPromoted, "sound").Night.Comparisons
+	if len(comparisons) != 1 || comparisons[0].Old != 0 || comparisons[0].New != 1 || comparisons[0].Examples != 60 {
+		t.Errorf("the comparisons are %+v", comparisons)
+	}
+}
+
+func TestATrainerThatChoosesItsCheckpointNeverSeesTheFixedSet(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	p := newNightProject(t, "keep: 2")
+	writeProjectFile(t, p.dir, "train.py", nightTrainer+`if is_training:  # load_best_model_at_end
+    seen = [{f.read_bytes() for f in folder.glob("*/*")} for folder in (data / "val", data / "train", Path("test"))]
+    (results / "seen").write_text(f"{len(seen[0])} {len(seen[0] & seen[1])} {len(seen[0] & seen[2])}")
+`)
+
+	for number := 1; number <= 2; number++ {
+		figures := p.play(number, "sound", api.NightPromoted, "sound").Night.Figures
+
+		p.requireFile("hone-results/c-nightly/"+dayOfNight(number)+"/seen", "2 0 0")
+		if len(figures) != 1 || figures[0].Examples != 60 || figures[0].Value != 1 {
+			t.Errorf("the figures are %+v", figures)
+		}
 	}
 }

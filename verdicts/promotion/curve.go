@@ -10,12 +10,12 @@ type Point struct {
 
 // Curve returns a point for each night that has decided on a model, from the first promotion on.
 func Curve(entries []api.LoopEntry) (curve []Point) {
-	s := &Standing{}
+	s := newStanding()
 	for i := range entries {
 		e := &entries[i]
 		s.add(e)
 		if production := s.Production(); production != nil && e.Night != nil && IsDecided(e.Night) {
-			curve = append(curve, Point{e.Night, FixedFigure(production), randomFigure(e.Night, production.Model.Name)})
+			curve = append(curve, Point{e.Night, s.FixedFigure(production), randomFigure(e.Night, production.Model.Name)})
 		}
 	}
 	return curve

@@ -1,6 +1,7 @@
 package promotion
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ type Standing struct {
 	Promoted []*api.Night
 	// Promotions has the night of each promotion and rollback, in order.
 	Promotions []*api.Night
-	// Hold is the action that holds the model in production, or nil.
+	// Hold is the action that holds the model in production, or nil. A rollback does so too.
 	Hold *api.LoopEntry
 	// Deployed is the last model for which the command on_promotion has succeeded.
 	Deployed string
@@ -30,6 +31,10 @@ type Standing struct {
 	promotion *api.LoopEntry
 	// rivals are the promoted nights since a person last chose a model. To do so accepts that model's losses.
 	rivals []*api.Night
+	// chosen has the nights whose models a person has put into production.
+	chosen []*api.Night
+	// fixed has the newest figure of each model on the fixed set. A night may measure an earlier model again.
+	fixed map[string]*api.ModelFigure
 	// refusals counts the refused models since the last one that passed.
 	refusals int
 	// waiting is the newest decided night, if its model waits for a person.
@@ -39,13 +44,15 @@ type Standing struct {
 
 // Replay returns the state after a loop's entries, to which it refers.
 func Replay(entries []api.LoopEntry) *Standing {
-	s := &Standing{}
+	s := newStanding()
 	for i := range entries {
 		s.add(&entries[i])
 	}
 	lists.SortBy(s.Nights, func(n *api.Night) int { return n.Number })
 	return s
 }
+
+func newStanding() *Standing { return &Standing{fixed: map[string]*api.ModelFigure{}} }
 
 func (s *Standing) add(e *api.LoopEntry) {
 	if e.Night == nil {
@@ -54,8 +61,15 @@ func (s *Standing) add(e *api.LoopEntry) {
 	}
 
 	s.Nights = append(s.Nights, e.Night)
+	for i := range e.Night.Figures {
+		if figure := &e.Night.Figures[i]; !figure.Random {
+			s.fixed[figure.Model] = figure
+		}
+	}
+
 	switch e.Night.State {
 	case api.NightPromoted:
+		s.Hold = nil // a stored history may have promotions after a rollback that nobody has released
 		s.promote(e.Night, e)
 	case api.NightRefused:
 		s.refusals++
@@ -75,7 +89,11 @@ func (s *Standing) addAction(e *api.LoopEntry) {
 		if e.Action == api.LoopRollback && len(s.Promoted) > 0 {
 			s.Promoted = s.Promoted[:len(s.Promoted)-1]
 		}
+		if e.Action == api.LoopRollback { // the next model may have the same fault
+			s.Hold = cmp.Or(s.Hold, e)
+		}
 		s.rivals = nil
+		s.chosen = append(s.chosen, night)
 		s.promote(night, e)
 	case api.LoopHold:
 		s.Hold = e
@@ -129,10 +147,13 @@ func (s *Standing) LastChange() *api.Night {
 	return last(lists.Filter(s.Nights, func(n *api.Night) bool { return n.Photographs != nil && n.Photographs.Changed }))
 }
 
-// FixedFigure returns the result of a night's model on the fixed set, or nil.
+// FixedFigure returns the result of a night's model on the fixed set of that night, or nil.
 func FixedFigure(n *api.Night) *api.ModelFigure {
-	return lists.Find(n.Figures, func(f *api.ModelFigure) bool { return !f.Random })
+	return lists.Find(n.Figures, func(f *api.ModelFigure) bool { return !f.Random && f.Model == n.Model.Name })
 }
+
+// FixedFigure returns the newest result of a night's model on the fixed set, or nil.
+func (s *Standing) FixedFigure(n *api.Night) *api.ModelFigure { return s.fixed[n.Model.Name] }
 
 // randomFigure returns a model's result on a night's random labels, or nil unless there were enough.
 func randomFigure(n *api.Night, model string) *api.ModelFigure {
@@ -142,15 +163,17 @@ func randomFigure(n *api.Night, model string) *api.ModelFigure {
 }
 
 // Best returns the promoted night with the best figure on the set of a new figure, or nil.
-func (s *Standing) Best(figure *api.ModelFigure) (best *api.Night) {
+func (s *Standing) Best(figure *api.ModelFigure) *api.Night { return s.bestOf(s.rivals, figure) }
+
+func (s *Standing) bestOf(nights []*api.Night, figure *api.ModelFigure) (best *api.Night) {
 	score := func(n *api.Night) float64 {
 		if figure.LowerIsBetter {
-			return -FixedFigure(n).Value
+			return -s.FixedFigure(n).Value
 		}
-		return FixedFigure(n).Value
+		return s.FixedFigure(n).Value
 	}
-	for _, n := range s.rivals {
-		own := FixedFigure(n)
+	for _, n := range nights {
+		own := s.FixedFigure(n)
 		isComparable := own != nil && own.EvalSet == figure.EvalSet && own.Metric == figure.Metric
 		if isComparable && (best == nil || score(n) >= score(best)) {
 			best = n
@@ -159,9 +182,35 @@ func (s *Standing) Best(figure *api.ModelFigure) (best *api.Night) {
 	return best
 }
 
-// Decide sets the state and the reason of a night that has its comparisons. undecided says why the comparison with the
-// model in production allows no decision, or is "".
-func (s *Standing) Decide(n *api.Night, undecided string, needsApproval bool) {
+// Lasting returns the nights whose models are kept however old they are: those that a person has chosen, the one that
+// waits for a person, and for each edition of the fixed set the best of all, the best promoted one, and [Standing.Best].
+func (s *Standing) Lasting() []*api.Night {
+	type edition struct{ evalSet, metric string }
+	editions := map[edition]*api.ModelFigure{}
+	for _, figure := range s.fixed {
+		editions[edition{figure.EvalSet, figure.Metric}] = figure
+	}
+
+	decided := lists.Filter(s.Nights, IsDecided)
+	lasting := append(slices.Clone(s.chosen), s.waiting)
+	for _, figure := range editions {
+		lasting = append(lasting, s.bestOf(decided, figure), s.bestOf(s.Promotions, figure), s.Best(figure))
+	}
+	return lists.Filter(decided, func(n *api.Night) bool { return slices.Contains(lasting, n) })
+}
+
+// Conditions are the facts of a decision that a night does not record.
+type Conditions struct {
+	// Doubt says why the night's figures and comparisons cannot promote its model, or is "".
+	Doubt string
+	// Classes is the number of classes that the model was trained on, or 0.
+	Classes       int
+	NeedsApproval bool
+}
+
+// Decide sets the state and the reason of a night that has its figures and comparisons.
+func (s *Standing) Decide(n *api.Night, c Conditions) {
+	fixed := FixedFigure(n)
 	loss := lists.Find(n.Comparisons, func(c *api.NightComparison) bool { return len(c.Worse) > 0 })
 	passed := "it is the first model"
 	if production := s.Production(); production != nil {
@@ -172,17 +221,30 @@ func (s *Standing) Decide(n *api.Night, undecided string, needsApproval bool) {
 	switch {
 	case loss != nil:
 		n.State = api.NightRefused
-		n.Reason = s.describeLoss(loss, FixedFigure(n))
-	case undecided != "":
-		n.Reason = "it cannot be compared with the model in production: " + undecided
+		n.Reason = s.describeLoss(loss, fixed)
+	case c.Doubt != "":
+		n.Reason = c.Doubt
+	case fixed == nil:
+		n.Reason = "it has no figure on the fixed set"
+	case s.Production() == nil && mayBeGuessing(fixed, c.Classes):
+		n.Reason = passed + ", but is not significantly better than guessing"
 	case s.Hold != nil:
 		n.Reason = passed + ", but production is held"
-	case needsApproval:
+	case c.NeedsApproval:
 		n.Reason = passed + ", and needs approval"
 	default:
 		n.State = api.NightPromoted
 		n.Reason = passed
 	}
+}
+
+// mayBeGuessing reports whether a figure is that of a model that has learned nothing, such as a detector that finds
+// no object.
+func mayBeGuessing(figure *api.ModelFigure, classes int) bool {
+	if figure.Interval != nil && classes > 1 {
+		return figure.Interval[0] <= 1/float64(classes)
+	}
+	return figure.Value == 0 && !figure.LowerIsBetter
 }
 
 // Everything is the slice of all examples.

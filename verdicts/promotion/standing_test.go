@@ -18,7 +18,7 @@ func (h history) night(state string, accuracy float64) history {
 	model := fmt.Sprint("m@", number)
 	return append(h, api.LoopEntry{Night: &api.Night{
 		Day: fmt.Sprint("day-", number), Number: number, State: state, Model: &api.NightModel{Name: model},
-		Figures: []api.ModelFigure{{Model: model, EvalSet: "test@1", Value: accuracy, Examples: 100}},
+		Figures: []api.ModelFigure{{Model: model, EvalSet: "test@1", Value: accuracy, Examples: 100, Measured: true}},
 	}})
 }
 
@@ -81,6 +81,7 @@ func TestTheBestModelIsOneThatNoPersonHasOverruled(t *testing.T) {
 func TestDecide(t *testing.T) {
 	two := history{}.promoted(.9, .9)
 	held := slices.Clone(two).act(api.LoopHold, "")
+	rolledBack := slices.Clone(two).act(api.LoopRollback, "m@1")
 	loss := func(against string, worse ...string) []api.NightComparison {
 		return []api.NightComparison{{Against: "m@2"}, {Against: against, EvalSet: "test@1", Old: .9, New: .5, Worse: worse}}
 	}
@@ -93,14 +94,18 @@ func TestDecide(t *testing.T) {
 	}{
 		{nil, nil, "", false, api.NightPromoted, "the first model"},
 		{two, loss("m@1"), "", false, api.NightPromoted, "not significantly worse than m@2"},
-		{two, loss("m@2", Everything), "", false, api.NightRefused, "worse than m@2 on the set test@1: 50.0% instead of 90.0%"},
-		{held, loss("m@1", "label=cat"), "", true, api.NightRefused, "m@1, the best earlier model, on the set test@1 in label=cat"},
+		{two, loss("m@2", Everything), "", false, api.NightRefused, "worse than m@2 on the fixed set test@1: 50.0% instead of 90.0%"},
+		{held, loss("m@1", "label=cat"), "", true, api.NightRefused, "m@1, the best earlier model, on the fixed set test@1 in label=cat"},
 		{two, nil, "too few", false, api.NightWaiting, "too few"},
 		{held, nil, "", false, api.NightWaiting, "held"},
+		{rolledBack, nil, "", false, api.NightWaiting, "held"},
+		{slices.Clone(rolledBack).act(api.LoopRelease, ""), nil, "", false, api.NightPromoted, "m@1"},
+		{slices.Clone(rolledBack).promoted(.9), nil, "", false, api.NightPromoted, "m@3"},
 		{two, nil, "", true, api.NightWaiting, "needs approval"},
 	} {
-		n := api.Night{Comparisons: c.comparisons}
-		Replay(c.h).Decide(&n, c.undecided, c.needsApproval)
+		n := *history{}.promoted(.9)[0].Night
+		n.Comparisons = c.comparisons
+		Replay(c.h).Decide(&n, Conditions{Doubt: c.undecided, NeedsApproval: c.needsApproval})
 		if n.State != c.state || !strings.Contains(n.Reason, c.reason) {
 			t.Errorf("%s, because %s; want %s, because of %q", n.State, n.Reason, c.state, c.reason)
 		}
@@ -114,11 +119,12 @@ func TestARefusalSaysWhetherItsSetIsTheFixedSet(t *testing.T) {
 		"random-labels@3": "on the set random-labels@3:",
 	} {
 		night := api.Night{
+			Model:       &api.NightModel{},
 			Figures:     []api.ModelFigure{{EvalSet: "random-labels@3", Random: true}, {EvalSet: "test@1"}},
 			Comparisons: []api.NightComparison{{Against: "m@1", EvalSet: set, Worse: []string{Everything}}},
 		}
 
-		Replay(history{}.promoted(.9)).Decide(&night, "", false)
+		Replay(history{}.promoted(.9)).Decide(&night, Conditions{})
 
 		if !strings.Contains(night.Reason, want) {
 			t.Errorf("got the reason %q, want it to have %q", night.Reason, want)
@@ -187,5 +193,53 @@ func TestARefusedModelThatIsBetterOverallIsOfferedToAPerson(t *testing.T) {
 		if len(steps) != wantSteps || (wantSteps > 0 && !strings.HasPrefix(steps[0].Command, "hone model promote 2 ")) {
 			t.Errorf("with an accuracy of %v: %+v", accuracy, steps)
 		}
+	}
+}
+
+func TestAFirstModelThatHasLearnedNothingWaits(t *testing.T) {
+	for name, c := range map[string]struct {
+		figures []api.ModelFigure
+		want    string
+	}{
+		"a sound classifier":     {[]api.ModelFigure{{Value: .6, Interval: &[2]float64{.53, .67}}}, api.NightPromoted},
+		"a lucky guesser":        {[]api.ModelFigure{{Value: .54, Interval: &[2]float64{.47, .61}}}, api.NightWaiting},
+		"a blind detector":       {[]api.ModelFigure{{Metric: "map50"}}, api.NightWaiting},
+		"a loss of zero":         {[]api.ModelFigure{{Metric: "loss", LowerIsBetter: true}}, api.NightPromoted},
+		"a model with no result": {nil, api.NightWaiting},
+	} {
+		night := api.Night{Model: &api.NightModel{}, Figures: c.figures}
+
+		Replay(nil).Decide(&night, Conditions{Classes: 2})
+
+		if night.State != c.want {
+			t.Errorf("%s is %s, because %s", name, night.State, night.Reason)
+		}
+	}
+}
+
+func TestTheBestAndTheChosenModelsLast(t *testing.T) {
+	h := history{}.promoted(.7, .95, .9).night(api.NightRefused, .6).act(api.LoopPromote, "m@4").promoted(.8, .7).
+		night(api.NightWaiting, .99).promoted(.7, .7)
+
+	lasting := lists.Map(Replay(h).Lasting(), func(n *api.Night) int { return n.Number })
+
+	// These are the best promoted model, the chosen one, the best since that choice, and the best of all.
+	if want := []int{2, 4, 5, 7}; !slices.Equal(lasting, want) {
+		t.Errorf("the models of the nights %v last, want %v", lasting, want)
+	}
+}
+
+func TestAModelThatIsMeasuredAgainHasTheNewFigure(t *testing.T) {
+	h := history{}.promoted(.9).night(api.NightRefused, .1)
+	h[0].Night.Figures[0].Measured = false
+	if quality := Replay(h).Summary("m").Quality; !strings.HasSuffix(quality, "as the trainer reports.") {
+		t.Errorf("before the measurement: %s", quality)
+	}
+
+	again := api.ModelFigure{Model: "m@1", EvalSet: "test@2", Value: .5, Examples: 60, Measured: true}
+	h[1].Night.Figures = append(h[1].Night.Figures, again)
+
+	if quality := Replay(h).Summary("m").Quality; quality != "50.0% accuracy on the 60 examples of the fixed set." {
+		t.Errorf("after the measurement: %s", quality)
 	}
 }

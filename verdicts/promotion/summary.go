@@ -105,7 +105,7 @@ func (s *Standing) figure(of *api.Night) *api.ModelFigure {
 			break
 		}
 	}
-	return FixedFigure(of)
+	return s.FixedFigure(of)
 }
 
 func (s *Standing) describePromotion() string {
@@ -138,11 +138,16 @@ func DescribeFigure(f *api.ModelFigure) string {
 
 	switch {
 	case f.Random:
-		return text + " on " + humanize.Count(f.Examples, "random recent photograph")
+		text += " on " + humanize.Count(f.Examples, "random recent photograph")
 	case f.Examples > 0:
-		return text + " on the " + humanize.Count(f.Examples, "example") + " of the fixed set"
+		text += " on the " + humanize.Count(f.Examples, "example") + " of the fixed set"
+	default:
+		text += " on the fixed set"
 	}
-	return text + " on the fixed set"
+	if !f.Random && !f.Measured {
+		text += ", as the trainer reports"
+	}
+	return text
 }
 
 func (s *Standing) describeQuality(f *api.ModelFigure) string {
@@ -182,8 +187,12 @@ func describeCost(n *api.Night) string {
 func (s *Standing) advice() []api.LoopStep {
 	steps := []api.LoopStep{}
 	if s.Hold != nil {
+		verb := "held"
+		if s.Hold.Action == api.LoopRollback {
+			verb = "rolled back"
+		}
 		steps = append(steps, api.LoopStep{
-			Summary: "Production was held" + describeAuthor(s.Hold) + ", so no model is promoted.",
+			Summary: "Production was " + verb + describeAuthor(s.Hold) + ", so no model is promoted.",
 			Command: "hone model release",
 		})
 	}

@@ -25,21 +25,19 @@ type Night struct {
 	Further, Answers []string
 	// SetVersion numbers the editions of the project's evaluation data.
 	SetVersion int
-	// FurtherTests has the classes of images to add to {data}/val, by their paths. IsFurtherTest recognises their names,
-	// whose results [Runner.PostFurtherTests] posts.
-	FurtherTests  map[string]string
-	IsFurtherTest func(name string) bool
-	// NamesImages is set by RunNight if the results name the file of each example.
-	NamesImages bool
-	// BeforeSeal is called once the command has succeeded.
-	BeforeSeal func(data *export.Folder) error
+	// MeasuredSet, if set, is the evaluation set on which BeforeSeal measures the model, in place of the trainer.
+	MeasuredSet string
+	// HoldsOut gives the trainer some of the samples to validate on, in place of the key validation.
+	HoldsOut bool
+	// BeforeSeal is called once the command has succeeded. It returns the number of examples that it has posted.
+	BeforeSeal func(data *export.Folder) (examples int64, _ error)
 }
 
 // RunNight trains a night's model, posts its results, and seals it. It does not repeat a command that has succeeded.
 func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 	folder := t.newFolder(filepath.Dir(n.Dir), j)
 	folder.Further = n.Further
-	folder.FurtherTests = n.FurtherTests
+	folder.HoldsOut = n.HoldsOut
 	folder.IsLasting = true
 
 	marker := filepath.Join(n.Dir, markerPrefix+j.History)
@@ -50,7 +48,8 @@ func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 	if err := t.exportAndCall(ctx, j, n.Number, n.Dataset, folder, command, marker); err != nil {
 		return err
 	}
-	if err := n.BeforeSeal(folder); err != nil {
+	examples, err := n.BeforeSeal(folder)
+	if err != nil {
 		return err
 	}
 
@@ -61,12 +60,12 @@ func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 		modelLine:    j.Campaign,
 		modelVersion: n.Version,
 		setVersion:   n.SetVersion,
-		skipsExample: n.IsFurtherTest,
+		measuredSet:  n.MeasuredSet,
+		examples:     examples,
 	}
 	if err := outputs.post(ctx, n.Dataset, slices.Concat(n.Further, n.Answers)...); err != nil {
 		return t.unreadError(err, n.Dir)
 	}
-	n.NamesImages = !outputs.hasUnnamedRows
 	return os.Remove(marker)
 }
 

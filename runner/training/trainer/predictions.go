@@ -4,90 +4,69 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 
 	"hone/api"
 	"hone/dataio/evalfile"
 	"hone/dataio/export"
-	"hone/dataio/summary"
-	"hone/internal/lists"
+	"hone/internal/humanize"
 	"hone/loop/space"
 )
 
-// This file posts a sealed model's results on real examples outside the project's evaluation data.
+// This file posts the results of the command predict.
 
-// Labelled are real examples outside the project's evaluation data.
+// Labelled are the real examples that the command predict was given.
 type Labelled struct {
-	// GroundTruth is their folder.
-	GroundTruth string
-	EvalSet     string
+	// GroundTruth has their labels, and Split chooses a split of it as [evalfile.Options].EvalSet does.
+	GroundTruth, Split string
+	// EvalSet is the name under which the results are posted. IsImported is set if that is a dataset.
+	EvalSet    string
+	IsImported bool
 	// Classes has the classes by the numbers that the models use.
 	Classes map[int]string
-	// DayOf returns the day on which an example was captured, or "".
+	// DayOf, if set, returns the day on which an example was captured, or "".
 	DayOf func(example string) string
 	// Has reports whether a name in a table of results is that of one of the examples.
 	Has func(example string) bool
+	// Original, if set, returns the file of the ground truth that such a name stands for.
+	Original func(example string) string
 }
 
-// PostPredictions posts the result of [Runner.RunPredict] as the outcomes of a sealed model.
-func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *Labelled) error {
-	if _, err := t.postLabelled(ctx, model, path, t.labelledOptions(on), on); err != nil {
-		return t.KeyErrorf("predict: %w", err)
+// ProjectSet describes one of the project's evaluation sets, in the given edition of the evaluation data.
+func (t *Runner) ProjectSet(ctx context.Context, set string, version int) *Labelled {
+	isImported := t.isDataset(ctx, set)
+	return &Labelled{
+		GroundTruth: t.Script.GroundTruthOf(set),
+		Split:       t.Reading(set).EvalSet,
+		EvalSet:     editionOf(set, version, isImported),
+		IsImported:  isImported,
 	}
-	return nil
 }
 
-// PostFurtherTests posts the rows about the FurtherTests of a [Night], from its folder {results}. It returns their number,
-// which is 0 if the training has not read {data}/val.
-func (t *Runner) PostFurtherTests(ctx context.Context, model, resultsDir string, on *Labelled) (rows int64, _ error) {
-	outputs := scriptResults{Runner: t, resultsDir: resultsDir}
-	sets := t.Script.Sets()
-	for _, set := range lists.SortedKeys(sets) {
-		if t.Script.GroundTruthOf(set) != t.Script.Validation || summary.IsPattern(sets[set]) {
-			continue
-		}
-		source, err := outputs.followNote(set, sets[set])
-		if err != nil {
-			return 0, err
-		}
-
-		options := t.labelledOptions(on)
-		options.Training.SkipsExample = func(name string) bool { return !on.Has(name) }
-		path, err := outputs.findFile(source, &options)
-		if err != nil {
-			return 0, err
-		}
-		if rows, err := t.postLabelled(ctx, model, path, options, on); err != nil || rows > 0 {
-			return rows, err
-		}
-	}
-	return 0, nil
-}
-
-func (t *Runner) labelledOptions(on *Labelled) evalfile.Options {
+// PostPredictions posts the result of [Runner.RunPredict] as a model's outcomes. It returns the number of distinct
+// examples and totals.
+func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *Labelled) (examples int64, _ error) {
 	outputs := scriptResults{Runner: t, modelLine: "predictions"}
 	outputs.dataFolder = &export.Folder{Format: t.Script.Format, Classes: on.Classes, ClassFactor: t.ClassFactor()}
 	options := outputs.readOptions()
 	options.GroundTruth = on.GroundTruth
-	return options
-}
+	options.EvalSet = on.Split
+	options.IsImported = on.IsImported
+	options.Training.Original = on.Original
 
-func (t *Runner) postLabelled(
-	ctx context.Context, model, path string, options evalfile.Options, on *Labelled,
-) (rows int64, _ error) {
 	defer os.Remove(options.Output)
 	results, err := evalfile.Read(ctx, path, options)
 	if err != nil {
-		return 0, err
+		return 0, t.KeyErrorf("predict: %w", err)
 	}
 	defer results.NDJSON.Close()
-	if options.Training.SkipsExample != nil && !results.NamesImages {
-		return 0, nil
-	}
+	t.explainReading(humanize.Unversioned(on.EvalSet), "the output of predict", results)
 
-	dated, err := withDays(options.Output, on.DayOf)
+	var rows io.Reader = results.NDJSON
+	if on.DayOf != nil {
+		rows, err = withDays(options.Output, on.DayOf)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -95,10 +74,10 @@ func (t *Runner) postLabelled(
 	if task := space.VerdictTask(&t.Space); task != nil {
 		post.Task = task.Name
 	}
-	if _, err := t.Client.PostOutcomes(ctx, post, dated); err != nil {
-		return 0, fmt.Errorf("the results of %s: %w", model, err)
+	if _, err := t.Client.PostOutcomes(ctx, post, rows); err != nil {
+		return 0, t.KeyErrorf("predict: the results of %s: %w", model, err)
 	}
-	return results.Rows, nil
+	return results.Distinct, nil
 }
 
 // withDays returns the outcomes of a file, with the column captured_at.

@@ -42,10 +42,8 @@ type scriptResults struct {
 	isReplaced bool
 	// setVersion, unless it is 0, is added to the names of the sets that have the project's own real data.
 	setVersion int
-	// skipsExample, if set, selects the rows that belong to none of the project's sets.
-	skipsExample func(name string) bool
-	// hasUnnamedRows is set once a set's results do not name the file of each example.
-	hasUnnamedRows bool
+	// measuredSet, if set, is the evaluation set whose results come from the command predict instead.
+	measuredSet string
 	// examples counts the distinct examples and totals that were posted.
 	examples int64
 	// origins maps each [evalfile.Results].Origin to the set that was read from it.
@@ -66,6 +64,9 @@ func (s *scriptResults) post(ctx context.Context, dataset string, further ...str
 	s.origins = map[string]string{}
 	sets := s.Script.Sets()
 	for _, set := range lists.SortedKeys(sets) {
+		if set == s.measuredSet {
+			continue
+		}
 		source, err := s.followNote(set, sets[set])
 		if err != nil {
 			return err
@@ -179,7 +180,6 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 		return err
 	}
 	s.examples += results.Distinct
-	s.hasUnnamedRows = s.hasUnnamedRows || !results.NamesImages
 	s.explainReading(set, strings.TrimPrefix(path, s.resultsDir+"/"), results)
 
 	// The campaign learns from its own samples under the name of their dataset.
@@ -187,10 +187,16 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 	if hasOwnSamples && (set == s.BaseCampaign.Name || !s.LearnsFrom(set)) {
 		set = dataset
 	}
-	if s.setVersion > 0 && !options.IsImported && !strings.Contains(set, "@") {
-		set = humanize.Versioned(set, s.setVersion)
+	return s.send(ctx, s.Client.PostOutcomes, results, editionOf(set, s.setVersion, options.IsImported))
+}
+
+// editionOf returns the name under which the results on a set are posted. Only the project's own real data get the
+// version, unless that is 0.
+func editionOf(set string, version int, isImported bool) string {
+	if version == 0 || isImported || strings.Contains(set, "@") {
+		return set
 	}
-	return s.send(ctx, s.Client.PostOutcomes, results, set)
+	return humanize.Versioned(set, version)
 }
 
 // checkOrigin notices a set whose results are those of another.
@@ -217,8 +223,8 @@ func (s *scriptResults) checkOrigin(set, file string, results *evalfile.Results)
 }
 
 // isDataset reports whether an evaluation set is a dataset on the server.
-func (s *scriptResults) isDataset(ctx context.Context, set string) bool {
-	_, err := s.Client.Dataset(ctx, humanize.Unversioned(set), 0 /* the latest version */)
+func (t *Runner) isDataset(ctx context.Context, set string) bool {
+	_, err := t.Client.Dataset(ctx, humanize.Unversioned(set), 0 /* the latest version */)
 	return err == nil
 }
 
@@ -285,12 +291,11 @@ func (s *scriptResults) readOptions() evalfile.Options {
 			KeepClasses:     true,
 		},
 		Training: &evalfile.Training{
-			Format:       s.dataFolder.Format,
-			Classes:      s.dataFolder.Classes,
-			ClassFactor:  s.dataFolder.ClassFactor,
-			Sample:       s.dataFolder.Sample,
-			SkipsExample: s.skipsExample,
-			IsReal:       func(file string) bool { return s.dataFolder.IsReal(file) || s.dataFolder.IsFurther(file) }, // neither steers
+			Format:      s.dataFolder.Format,
+			Classes:     s.dataFolder.Classes,
+			ClassFactor: s.dataFolder.ClassFactor,
+			Sample:      s.dataFolder.Sample,
+			IsReal:      func(file string) bool { return s.dataFolder.IsReal(file) || s.dataFolder.IsFurther(file) }, // neither steers
 		},
 	}
 }
