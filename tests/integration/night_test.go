@@ -390,7 +390,8 @@ func TestATrainerThatChoosesItsCheckpointNeverSeesTheFixedSet(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
 	p := newNightProject(t, "keep: 2")
-	writeProjectFile(t, p.dir, "train.py", nightTrainer+`if is_training:  # load_best_model_at_end
+	writeProjectFile(t, p.dir, "train.py", nightTrainer+`load_best_model_at_end = True
+if is_training:
     seen = [{f.read_bytes() for f in folder.glob("*/*")} for folder in (data / "val", data / "train", Path("test"))]
     (results / "seen").write_text(f"{len(seen[0])} {len(seen[0] & seen[1])} {len(seen[0] & seen[2])}")
 `)
