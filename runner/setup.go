@@ -10,6 +10,7 @@ import (
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
+	"hone/runner/training/checks"
 	"hone/runner/training/trainer"
 	"hone/server"
 )
@@ -45,6 +46,7 @@ func (s *session) useServer(ctx context.Context) error {
 		IsLoopback: s.isEmbedded() && s.options.Listen == "",
 		Warn:       s.WarnNow,
 	}
+	s.trainer.NamesOtherTests = func() bool { return checks.NamedTests(s.Project, s.sources.TrainingPaths()) != nil }
 
 	design := campaigns.Design{Project: s.Project, Entry: s.entry, IsShared: !s.isEmbedded(), Slots: s.options.Slots}
 	s.campaigns = &campaigns.Set{

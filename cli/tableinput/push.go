@@ -110,6 +110,7 @@ func Push(
 		Tracker:     tracker.Reader{Command: child.Command},
 		Pattern:     c.String("printed"),
 		GroundTruth: c.String("ground-truth"),
+		SetName:     c.String("eval-set"),
 		EvalSet:     c.String("eval-set"),
 		Classes:     cmdutil.SplitList(c.String("classes")),
 

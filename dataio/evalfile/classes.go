@@ -47,9 +47,6 @@ func (r *reading) findClasses(head string) error {
 			r.reader.Supports[classes.Spell(class)] = support
 		}
 	}
-	if r.Training != nil {
-		r.reader.Earlier = r.Training.Earlier
-	}
 	return nil
 }
 

@@ -49,11 +49,23 @@ func (r *reading) countColumn(ctx context.Context, table *tablefile.TableFile) s
 		return column
 	}
 	last := table.Columns[len(table.Columns)-1]
-	if len(table.Columns) == 3 && last.Kind == tablefile.KindNumber && last.Name != r.column(table, predictionField) {
-		r.results.Warnf("Each row counts as one example. If %s says how many it stands for, set %s.",
-			last.Name, r.reader.RenameRemedy(last.Name, "count"))
+	isKnown := last.Name == r.column(table, predictionField) || last.Name == r.column(table, labelField) ||
+		r.space.HasColumn(last.Name)
+	if len(table.Columns) == 3 && !isKnown && hasCounts(ctx, table, last.Name) {
+		r.results.Doubtf("The column %s may say how many examples a row stands for. If so, set %s, and otherwise %s.",
+			last.Name, r.reader.RenameRemedy(last.Name, "count"), r.reader.RenameRemedy(last.Name, "unused"))
 	}
 	return ""
+}
+
+// hasCounts reports whether a column has only whole numbers, and the user has not said that it is unused.
+func hasCounts(ctx context.Context, table *tablefile.TableFile, column string) bool {
+	pairs, err := table.Pairs(ctx, column, column)
+	isNoCount := func(pair [2]string) bool {
+		_, isCount := summary.ParseCount(pair[0])
+		return !isCount
+	}
+	return err == nil && column != "unused" && !slices.ContainsFunc(pairs, isNoCount)
 }
 
 // hasDistinctAnswers reports whether no two rows have the same label and prediction, as in a table of counts.
@@ -122,7 +134,15 @@ func (r *reading) expandCounts() error {
 		r.results.Notef("The rows of the last epoch count.")
 	}
 
-	err = r.writeCounted(nil, byStep[slices.Max(lists.SortedKeys(byStep))])
+	counted := byStep[slices.Max(lists.SortedKeys(byStep))]
+	omitted, err := r.omittedCounts(lists.Map(counted, func(c countedRow) summary.Count {
+		return summary.Count{Label: r.classOf(c.row), Examples: c.examples}
+	}), false /* hasMetrics */)
+	if err != nil {
+		return err
+	}
+
+	err = r.writeCounted(nil, append(counted, omitted...))
 	r.results.Kind = fmt.Sprintf("rows with counts (%s)", humanize.Count(r.results.Rows, "example"))
 	r.results.Origin = r.path + humanize.Optional(" %s", r.Table.Sheet)
 	return err

@@ -14,13 +14,14 @@
 //	any other table                  examples.go      an example for each row
 //
 // Before that, selection.go may select rows, and join the logs of several tasks, and inspect.go may convert scores.
-// Predictions get their labels in labels.go and truth_table.go.
+// Predictions get their labels in labels.go and truth_table.go, and omissions.go adds a failure for each example
+// of the ground truth that the file omits.
 //
 // Package aggregate has the names of the outcomes that identify no example. An experiment keeps the [Version] of these
 // rules with which it began.
 //
 // # Failures
 //
-// An error names the file, the cause and a remedy, as a flag or as a key of hone.yaml. The package posts nothing, and
-// writes only to and beside [Options].Output.
+// A guess that can change a figure is an error. An error names the file, the cause and a remedy, as a flag or as a key
+// of hone.yaml. The package posts nothing, and writes only to and beside [Options].Output.
 package evalfile

@@ -94,6 +94,12 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 		}
 	}
 
+	if holdsOutcomes && columns.Counts == nil {
+		if err := r.keepRowsOfSet(ctx, table); err != nil {
+			return err
+		}
+	}
+
 	if holdsOutcomes && r.Training != nil && r.Training.Original != nil {
 		if err := r.editRows(r.nameOriginal); err != nil {
 			return err
@@ -104,6 +110,12 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	hasClasses := holdsOutcomes && r.column(table, labelField, predictionField) != ""
 	if columns.FindsLabels || (hasClasses && r.reader.Classes.Numberings != nil) {
 		if err := r.completeLabels(table, columns.FindsLabels); err != nil {
+			return err
+		}
+	}
+
+	if holdsOutcomes && columns.Counts == nil {
+		if err := r.addOmittedRows(); err != nil {
 			return err
 		}
 	}

@@ -20,7 +20,8 @@ func TestARowWithACountStandsForThatManyExamples(t *testing.T) {
 		"in a project":       {content: table, want: want, says: "rows with counts (16 examples)"},
 		"pushed":             {content: table, change: asPush, want: want},
 		"named by pandas":    {content: replaced(table, "count", "size"), want: want},
-		"under another name": {content: replaced(table, "count", "Anzahl"), want: "bolt 1/2 screw 1/2", warns: "{Anzahl: count}"},
+		"under another name": {content: replaced(table, "count", "Anzahl"), says: "{Anzahl: count}"},
+		"an unused column":   {content: table, rename: []string{"count=unused"}, want: "bolt 1/2 screw 1/2"},
 		"a size of examples": {content: replaced(table, "count", "size") + "bolt,bolt,4\n", want: "bolt 2/3 screw 1/2"},
 		"with a total":       {content: table + "All,All,16\n", want: want},
 		"with class numbers": {content: replaced(table, "bolt", "0", "screw", "2"), factor: "label", want: want},
@@ -63,15 +64,16 @@ func TestClassNumbersBecomeNames(t *testing.T) {
 			content: "example,label,prediction\nscrew/a.png,0,0\nbolt/a.png,1,1\nhex_nut/a.png,2,0\n",
 			want:    want,
 		},
-		"where trainers differ": {content: table, classes: unpadded, want: "c1 1/1 c10 0/1 c2 1/1", warns: "timm's order"},
+		"where trainers differ": {content: table, classes: unpadded, says: "timm's order"},
 		"where the sizes of the classes decide": {
 			content: "class,recall,support\n0,1,1\n1,0.5,2\n2,0,3\n",
 			classes: unpadded,
 			truth:   classFolders(map[string]int{"c1": 1, "c2": 2, "c10": 3}),
 			want:    "c1 1/1 c10 0/3 c2 1/2",
 		},
-		"unless they are names":  {content: "label,prediction\n5,5\n7,5\n", classes: []string{"5", "7"}, want: "5 1/1 7 0/1"},
-		"unless they do not fit": {content: "label,prediction\n1,1\n3,1\n", want: "1 1/1 3 0/1", warns: "classes: [cat, dog]"},
+		"unless they are names":     {content: "label,prediction\n5,5\n7,5\n", classes: []string{"5", "7"}, want: "5 1/1 7 0/1"},
+		"predictions that fit none": {content: "label,prediction\nbolt,7\nscrew,9\n", says: "classes: [cat, dog]"},
+		"unless they do not fit":    {content: "label,prediction\n1,1\n3,1\n", want: "1 1/1 3 0/1", warns: "classes: [cat, dog]"},
 	})
 }
 
@@ -93,7 +95,6 @@ func TestPredictionsGetTheLabelsOfTheirFiles(t *testing.T) {
 			want:    want,
 		},
 		"by the folder alone": {content: "path,prediction\ntest/bolt/7.png,screw\n", want: "bolt 0/1"},
-		"for some files":      {content: "file,prediction\n2.png,bolt\n", truth: truth, want: "bolt 1/1", warns: "1 of the 3"},
 		"an ambiguous name":   {content: "file,prediction\n1.png,bolt\n", truth: truth, says: "several files"},
 		"an unknown name":     {content: "file,prediction\n9.png,bolt\n", truth: truth, says: `line 2: "9.png" is no file`},
 		"a file twice":        {content: table + "bolt/2.png,bolt\n", truth: truth, says: "is repeated"},
@@ -150,13 +151,6 @@ func TestAnExperimentKeepsTheRulesOfItsFirstReader(t *testing.T) {
 	runTrials(t, map[string]trial{
 		"a count":       {content: "label,prediction,count\nbolt,bolt,9\nbolt,screw,1\n", change: first, want: "bolt 1/2"},
 		"class numbers": {content: "label,prediction\n0,0\n1,2\n2,2\n", change: first, want: "0 1/1 1 0/1 2 1/1"},
-		"the last row": {
-			content: "class,ap\nbolt,0.9\nscrew,0.7\n",
-			metric:  "ap",
-			change:  first,
-			want:    "all=0.7",
-			warns:   "Only the last row counts",
-		},
 	})
 }
 

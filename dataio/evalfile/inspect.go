@@ -2,15 +2,18 @@ package evalfile
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"os"
 	"regexp"
+	"slices"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
 )
 
-// This file reads the scores in a log of Inspect as Inspect does.
+// This file reads the scores in a log of Inspect. Unlike Inspect, it counts a sample without a score as a failure.
 
 // scoreColumn matches the column with one scorer's value, or with a part of that.
 var scoreColumn = regexp.MustCompile(`^scores\..+\.value(\.|$)`)
@@ -28,14 +31,16 @@ func (r *reading) convertScores(ctx context.Context) error {
 
 	var lines bytes.Buffer
 	var unscored, partial, converted int
+	hasNoWorstValue := false
 	for _, row := range rows {
-		if lists.Count(columns, func(column string) bool { return row.Text(column) != "" }) == 0 {
+		lacking := lists.Filter(columns, func(column string) bool { return row.Text(column) == "" })
+		if lacking != nil {
 			unscored++
-			continue
 		}
 
 		for _, column := range columns {
-			letter := row.Text(column)
+			letter := cmp.Or(row.Text(column), "N")
+			hasNoWorstValue = hasNoWorstValue || (row.Text(column) == "" && r.isBetterLower(r.reader.Rename[column]))
 			isCorrectness := r.reader.Rename[column] == correctField
 			switch {
 			case isCorrectness && letter == "P":
@@ -55,8 +60,12 @@ func (r *reading) convertScores(ctx context.Context) error {
 		return nil
 	}
 
+	if hasNoWorstValue {
+		return r.errorf("it has no score for %d of %s, and no value of the metric stands for a failure: "+
+			"complete the log, as with inspect eval-retry", unscored, humanize.Count(len(rows), "sample"))
+	}
 	if unscored > 0 {
-		r.results.Warnf("It has no score for %d of %s, as after an error. As in Inspect, only the others count.",
+		r.results.Warnf("It has no score for %d of %s, as after an error. Each counts as a failure, or as 0.",
 			unscored, humanize.Count(len(rows), "sample"))
 	}
 	if partial > 0 {
@@ -68,6 +77,11 @@ func (r *reading) convertScores(ctx context.Context) error {
 	r.Table.Sheet = ""
 	r.Table.Name = r.results.Name + " (as JSON)"
 	return os.WriteFile(r.path, lines.Bytes(), 0o600)
+}
+
+func (r *reading) isBetterLower(metric string) bool {
+	isLower := func(m loop.Metric) bool { return m.Name == metric && m.Better == loop.Lower }
+	return metric == loop.MetricLoss || slices.ContainsFunc(r.Columns.Metrics, isLower)
 }
 
 const creditTask = "give the space " +

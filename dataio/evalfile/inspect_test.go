@@ -13,9 +13,10 @@ func TestInspectsScoresMayBeMissingOrPartial(t *testing.T) {
 	const partial = `{"match": {"value": "P"}}`
 
 	runTrials(t, map[string]trial{
-		"an error":       log("{}", "correct", trial{want: "unknown 1/2", warns: "no score for 1 of 3 samples"}),
-		"no answer":      log(`{"match": {"value": "N"}}`, "correct", trial{want: "unknown 1/3"}),
-		"partial credit": log(partial, "correct", trial{want: "unknown 1/3", warns: "scores.match.value: credit"}),
-		"as a metric":    log(partial, "credit", trial{metric: "credit", want: "1=1 2=0 3=0.5"}),
+		"an error":             log("{}", "correct", trial{want: "unknown 1/3", warns: "no score for 1 of 3 samples"}),
+		"an error in a metric": log("{}", "credit", trial{metric: "credit", want: "1=1 2=0 3=0", warns: "no score"}),
+		"no answer":            log(`{"match": {"value": "N"}}`, "correct", trial{want: "unknown 1/3"}),
+		"partial credit":       log(partial, "correct", trial{want: "unknown 1/3", warns: "scores.match.value: credit"}),
+		"as a metric":          log(partial, "credit", trial{metric: "credit", want: "1=1 2=0 3=0.5"}),
 	})
 }

@@ -31,7 +31,12 @@ func TestNoPrintedTableSilentlyReplacesAnother(t *testing.T) {
 		"a warning within a row": {content: header + first + "screw 9 10 " + warning, says: `the row of the class "screw"`},
 		"no rows":                {content: earlier + header + warning, says: "the table at line 5 has no rows"},
 		"rows of another width":  {content: earlier + header + "all 9 30 0.6\n", says: "the table at line 5 has no rows"},
-		"another figure":         {content: earlier + "Class F2\nbolt 0.5\nscrew 0.5\n", want: "all=0.1", warns: "line 5"},
+		"another figure":         {content: earlier + "Class F2\nbolt 0.5\nscrew 0.5\n", says: "the table at line 5"},
+		"words that settle it": {
+			content: "Final\n" + earlier + "Class F2\nbolt 0.5\nscrew 0.5\n",
+			change:  printed("Final {table}"),
+			want:    "all=0.1",
+		},
 		"no rows after the words": {
 			content: earlier + header + warning + header + first,
 			change:  printed("Test {table}"),

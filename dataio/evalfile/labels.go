@@ -1,6 +1,7 @@
 package evalfile
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"hone/dataio/summary"
+	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 )
@@ -29,11 +31,11 @@ func (r *reading) labelOfFile(outcome row) (fileLabel, error) {
 	classes := &r.reader.Classes
 	name := strings.ReplaceAll(cmp.Or(outcome.text(sampleField), outcome.text(exampleField)), `\`, "/")
 	if r.folders != nil && outcome[sampleField] == nil {
-		example, err := r.folders.Find(name)
+		example, err := r.findFile(name)
 		if err != nil {
 			return fileLabel{}, err
 		}
-		if example >= 0 && !r.isOtherFile(name, r.folders.Path(example)) {
+		if example >= 0 {
 			return fileLabel{class: classes.Spell(r.folders.Examples[example].Class), path: r.folders.Path(example)}, nil
 		}
 	}
@@ -44,16 +46,55 @@ func (r *reading) labelOfFile(outcome row) (fileLabel, error) {
 	return fileLabel{}, nil
 }
 
-// isOtherFile reports whether a name leads to another file than the ground truth's, as test/cat/7.png does beside
-// val/cat/7.png.
-func (r *reading) isOtherFile(name, labelled string) bool {
-	own, _ := os.Stat(labelled) // a broken link is the same as no other file
-	for _, candidate := range []string{name, filepath.Join(r.folders.Dir, "..", name)} {
-		if named, err := os.Stat(candidate); err == nil {
-			return !os.SameFile(own, named)
-		}
+// findFile returns the example of the class folders that a name refers to, or -1. A name may also lead to another file
+// than the ground truth's, as test/cat/7.png does beside val/cat/7.png.
+func (r *reading) findFile(name string) (int, error) {
+	example, err := r.folders.Find(name)
+	if example < 0 {
+		return example, err
 	}
-	return false
+	if file := r.existingFile(name); file != "" && !r.isFileOf(example, file) {
+		return -1, nil
+	}
+	return example, nil
+}
+
+// leadsToTruth reports whether a name is the path of a file of the ground truth, and does not merely end like one.
+func (r *reading) leadsToTruth(name string) bool {
+	if r.folders == nil {
+		return false
+	}
+	example, _ := r.findFile(name) // an ambiguous name leads nowhere
+	return example >= 0 && r.existingFile(name) != ""
+}
+
+// existingFile returns the file that a name leads to, from the working directory or from beside the ground truth, or "".
+func (r *reading) existingFile(name string) string {
+	file, _ := lists.First([]string{name, filepath.Join(r.folders.Dir, "..", name)}, func(candidate string) bool {
+		_, err := os.Stat(candidate)
+		return err == nil
+	})
+	return file
+}
+
+// isFileOf reports whether a file is that of an example, or a copy. A trainer may have changed its own copy.
+func (r *reading) isFileOf(example int, file string) bool {
+	absolute, _ := filepath.Abs(file) // without a working directory, the contents decide
+	if r.Training != nil && r.Training.TruthCopy != "" && filetree.IsWithin(absolute, r.Training.TruthCopy) {
+		return true
+	}
+
+	own, ownErr := os.Stat(r.folders.Path(example))
+	named, err := os.Stat(file)
+	if ownErr != nil || err != nil || own.Size() != named.Size() {
+		return false
+	}
+	if os.SameFile(own, named) {
+		return true
+	}
+	ownContent, ownErr := os.ReadFile(r.folders.Path(example))
+	content, err := os.ReadFile(file)
+	return ownErr == nil && err == nil && bytes.Equal(ownContent, content)
 }
 
 // completeClasses edits the rows of Output. It replaces class numbers by names and, with needsLabels, adds the labels.
@@ -63,7 +104,6 @@ func (r *reading) completeClasses(needsLabels bool) error {
 		return err
 	}
 
-	joined := map[string]bool{}
 	err = r.editRows(func(outcome row) error {
 		if class, ok := predictions[outcome.text(predictionField)]; ok {
 			outcome[predictionField] = class
@@ -80,9 +120,9 @@ func (r *reading) completeClasses(needsLabels bool) error {
 		if class == "" {
 			return cmp.Or(err, r.unlabelledError(outcome))
 		}
+		r.isJoined = r.isJoined || file.path != ""
 		if file.path != "" && !r.IsImported {
 			outcome[exampleField] = file.path
-			joined[file.path] = true
 		}
 
 		// A model that gives no answer has failed.
@@ -91,12 +131,8 @@ func (r *reading) completeClasses(needsLabels bool) error {
 		return nil
 	})
 
-	if len(joined) > 0 {
+	if r.isJoined {
 		r.results.Kind = "predictions, with the labels in " + r.GroundTruth
-		if files := len(r.folders.Examples); len(joined) < files {
-			r.results.Warnf("Only %d of the %d files in %s have a prediction, and the others do not count.",
-				len(joined), files, r.GroundTruth)
-		}
 	} else if needsLabels {
 		r.results.Kind = "predictions, with the labels of their folders or scenarios"
 	}
@@ -189,9 +225,9 @@ func (r *reading) resolveClasses(needsLabels bool) (labels, predictions map[stri
 	}
 	labels = r.reader.ResolveClasses(labelNames, labelVotes, &r.results.Remarks)
 	predictions = r.reader.ResolveClasses(predictionNames, predictionVotes, &r.results.Remarks)
-	if needsLabels && classes.Len() > 0 && !slices.ContainsFunc(lists.SortedValues(predictions), classes.Has) {
-		return nil, nil, r.errorf("no prediction (%s) is the name or the number of a class",
-			humanize.Printable(humanize.List(humanize.Abbreviate(predictionNames, 3))))
+	if classes.Len() > 0 && len(predictions) > 0 && !slices.ContainsFunc(lists.SortedValues(predictions), classes.Has) {
+		return nil, nil, r.errorf("no prediction (%s) is the name or the number of a class. %s",
+			humanize.Printable(humanize.List(humanize.Abbreviate(predictionNames, 3))), r.reader.ClassesRemedy())
 	}
 	return changed(labels), changed(predictions), nil
 }

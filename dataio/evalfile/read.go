@@ -43,6 +43,10 @@ type Options struct {
 	Pattern string
 	// GroundTruth is the folder, table or COCO file with the examples' labels, or "".
 	GroundTruth string
+	// Truth says how certain it is that the results are about the examples of GroundTruth.
+	Truth TruthKind
+	// SetName is the evaluation set that the results are for. It chooses among the rows of several sets.
+	SetName string
 	// EvalSet, if it is named after one of the ground truth's splits, chooses that split.
 	EvalSet string
 	// IsImported is set if the evaluation set is a dataset, whose examples the server knows by their own names.
@@ -56,6 +60,18 @@ type Options struct {
 	// Training is nil unless `hone run` has trained the model.
 	Training *Training
 }
+
+// TruthKind says how a ground truth was chosen for an evaluation set.
+type TruthKind int
+
+const (
+	// StatedTruth is what the user has named for the set.
+	StatedTruth TruthKind = iota
+	// DefaultTruth is a project's only evaluation data.
+	DefaultTruth
+	// UnlikelyTruth is the default of a project whose training also reads other evaluation data.
+	UnlikelyTruth
+)
 
 // Training describes the samples that a model was trained on.
 type Training struct {
@@ -72,8 +88,12 @@ type Training struct {
 	Original func(name string) string
 	// ConvertedTruth is the COCO file into which the ground truth was converted for the trainer, or "".
 	ConvertedTruth string
-	// Earlier is the [Results].Margins of an earlier model on the same set.
-	Earlier *summary.Margins
+	// TruthCopy is the folder in which the trainer has found the ground truth's files, or "".
+	TruthCopy string
+	// OtherSets, if set, returns the names of the examples in each of the training's other evaluation sets.
+	OtherSets func() [][]string
+	// KeepsOmissions reads only the examples that the file has.
+	KeepsOmissions bool
 }
 
 // Results describe the outcomes in [Options].Output. The caller must close NDJSON.
@@ -90,8 +110,7 @@ type Results struct {
 	// Both are set only with [Options].Training.
 	Distinct, Unseen int64
 	// Origin is equal for two files' results if they summarise the same examples. It is empty if the rows name these.
-	Origin  string
-	Margins *summary.Margins
+	Origin string
 }
 
 // reading is the state of a call of Read.
@@ -104,6 +123,12 @@ type reading struct {
 	results      *Results
 	// folders is the ground truth if that has class folders, and otherwise nil.
 	folders *groundtruth.Set
+	// truth is the ground truth if that is a table, once it has been read.
+	truth *truthTable
+	// isJoined is set if the rows have got their labels from the ground truth.
+	isJoined bool
+	// unselected names the examples of the rows that a selection has left out.
+	unselected []string
 }
 
 func (r *reading) behaviours() behaviours.Results { return r.Version.Behaviours().Results }
@@ -115,9 +140,13 @@ func Read(ctx context.Context, path string, options Options) (*Results, error) {
 	r.reader = summary.NewReader(r.space, options.Columns.Metrics, options.Table.Rename)
 	r.reader.UsesFlags = options.Training == nil
 	r.reader.IgnoresHarness = r.behaviours().IgnoresHarness
+	r.reader.Set = humanize.Unversioned(options.SetName)
 	defer os.Remove(r.selectionFile())
 
 	err := r.read(ctx)
+	if len(r.results.Doubts) > 0 { // a wrong guess may also be the cause of an error
+		err = r.errorf("%s", humanize.Printable(strings.Join(r.results.Doubts, " ")))
+	}
 	if err == nil {
 		r.results.NDJSON, err = os.Open(r.Output)
 	}

@@ -2,6 +2,7 @@ package evalfile
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"hone/dataio/records"
+	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/internal/lists"
 )
@@ -65,12 +67,17 @@ func (r *reading) selectRows(ctx context.Context) error {
 		values[row.Text(column)] = true
 		if !hasCondition || row.Text(column) == value {
 			lines.Write(append(row.AsMember().Bytes, '\n'))
+		} else {
+			r.unselected = append(r.unselected, row.Text(r.keyOf(row, nameHeadings...)))
 		}
 	}
 	if hasCondition && !values[value] {
 		return r.errorf("no row has %s: choose one of %s", r.Table.Sheet, listNames(lists.SortedKeys(values)))
 	}
 
+	if hasCondition {
+		r.reader.Set = value
+	}
 	r.path = r.selectionFile()
 	r.results.Name = "the rows taken from " + r.results.Name
 	if len(r.TaskLogs) > 0 {
@@ -79,6 +86,37 @@ func (r *reading) selectRows(ctx context.Context) error {
 	}
 	r.Table.Name = r.results.Name + " (as JSON)" // an extension at its end would choose the format
 	return os.WriteFile(r.path, lines.Bytes(), 0o600)
+}
+
+// nameHeadings name a column that may identify the examples.
+var nameHeadings = append([]string{exampleField, "id"}, fileHeadings...)
+
+// keepRowsOfSet removes the rows from Output that a column such as split assigns to another set. A project ignores the
+// columns that it does not know, so the examples of the training would otherwise count as tests.
+func (r *reading) keepRowsOfSet(ctx context.Context, table *tablefile.TableFile) error {
+	column := r.column(table, summary.SplitHeadings...)
+	if r.Training == nil || column == "" || r.space.HasColumn(column) || r.column(table, sampleField) != "" {
+		return nil
+	}
+	pairs, err := table.Pairs(ctx, column, cmp.Or(r.column(table, nameHeadings...), column))
+	if err != nil {
+		return err
+	}
+	sets := lists.Map(pairs, func(pair [2]string) string { return pair[0] })
+	if !summary.HasSetName(sets) {
+		return nil
+	}
+
+	chosen, err := r.reader.ChooseSet(column, sets, &r.results.Remarks)
+	if err != nil {
+		return r.wrap(err)
+	}
+	return r.keepRows(func(index int64, _ row) bool {
+		if sets[index] != chosen {
+			r.unselected = append(r.unselected, pairs[index][1])
+		}
+		return sets[index] == chosen
+	})
 }
 
 // mayHaveParts reports whether the file is a workbook, or a document other than a list.

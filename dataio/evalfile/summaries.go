@@ -282,7 +282,6 @@ func (r *reading) writeSummary(s *summary.Summary, err error) error {
 		return r.errorf("%w", err)
 	}
 	r.results.Kind = s.Description()
-	r.results.Margins = s.Margins
 	r.results.Add(s.Remarks)
 	if s.IsInterrupted && r.behaviours().MisreadInterruptedTables {
 		r.results.Warnf("Other output interrupts the table. The release that began this experiment misread " +
@@ -314,7 +313,12 @@ func (r *reading) writeSummary(s *summary.Summary, err error) error {
 	if len(totals)+len(counted) == 0 {
 		return r.errorf("it has no class with examples")
 	}
-	return r.writeCounted(totals, counted)
+
+	omitted, err := r.omittedCounts(s.Examples(), len(totals) > 0)
+	if err != nil {
+		return err
+	}
+	return r.writeCounted(totals, append(counted, omitted...))
 }
 
 // originOf identifies the part of the file that a summary comes from.

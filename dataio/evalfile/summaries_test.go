@@ -120,21 +120,21 @@ func workbookOf(csv string) string {
 
 func TestAConfusionMatrixGivesCounts(t *testing.T) {
 	long.Medium(t)
-	const assumed = "could be transposed"
+	stated := []string{"rows=label"}
 	const header = "\x93NUMPY\x01\x00v\x00{'descr': '<i8', 'fortran_order': False, 'shape': (3, 3), }  \n"
 	array, _ := binary.Append([]byte(header), binary.LittleEndian, []int64{9, 0, 1, 1, 1, 2, 3, 0, 3})
 	const detector = ",bolt,screw,background\nbolt,8,0,10\nscrew,0,4,0\nbackground,2,2,0\n"
 	const normalised = "true,bolt,hex_nut,screw\nbolt,0.9,0,0.1\nhex_nut,0.4,0.2,0.4\nscrew,0.3,0,0.7\n"
 
 	runTrials(t, map[string]trial{
-		"without a heading":  {content: byLabel, want: counts, warns: assumed},
-		"without names":      {content: "9.0e+00,0,1\n1,1,2\n3,0,3\n", want: counts, warns: assumed},
-		"numbered by pandas": {content: ",0,1,2\n0,9,0,1\n1,1,1,2\n2,3,0,3\n", want: counts, warns: assumed},
-		"without an index":   {content: "0,1,2\n9,0,1\n1,1,2\n3,0,3\n", want: counts, warns: assumed},
-		"NumPy's save":       {file: "m.npy", content: string(array), want: counts, warns: assumed},
-		"NumPy's savetxt":    {file: "m.txt", content: "9 0 1\n1 1 2\n3 0 3\n", want: counts, warns: assumed},
-		"printed":            {file: "m.txt", content: "matrix: [[9 0 1]\n [1 1 2]\n [3 0 3]]\n", want: counts, warns: assumed},
-		"savetxt's header":   {content: "# bolt,hex_nut,screw\n9,0,1\n1,1,2\n3,0,3\n", want: counts, warns: assumed},
+		"without a heading":  {content: byLabel, says: "{rows: label}"},
+		"without names":      {content: "9.0e+00,0,1\n1,1,2\n3,0,3\n", want: counts, rename: stated},
+		"numbered by pandas": {content: ",0,1,2\n0,9,0,1\n1,1,1,2\n2,3,0,3\n", want: counts, rename: stated},
+		"without an index":   {content: "0,1,2\n9,0,1\n1,1,2\n3,0,3\n", want: counts, rename: stated},
+		"NumPy's save":       {file: "m.npy", content: string(array), want: counts, rename: stated},
+		"NumPy's savetxt":    {file: "m.txt", content: "9 0 1\n1 1 2\n3 0 3\n", want: counts, rename: stated},
+		"printed":            {file: "m.txt", content: "matrix: [[9 0 1]\n [1 1 2]\n [3 0 3]]\n", want: counts, rename: stated},
+		"savetxt's header":   {content: "# bolt,hex_nut,screw\n9,0,1\n1,1,2\n3,0,3\n", want: counts, rename: stated},
 		"a damaged cell":     {content: replaced(byLabel, "9", "ca. 9"), metric: "f1", says: "some cell is no count"},
 		"a printed crosstab": {
 			file:    "m.txt",
@@ -149,7 +149,7 @@ func TestAConfusionMatrixGivesCounts(t *testing.T) {
 			file:    "m.json",
 			content: `{"labels": ["screw", "hex_nut", "bolt"], "matrix": [[3, 0, 3], [2, 1, 1], [1, 0, 9]]}`,
 			want:    counts,
-			warns:   assumed,
+			rename:  stated,
 		},
 		"a crosstab with margins": {
 			content: "y_true,bolt,screw,All\nbolt,9,1,10\nhex_nut,2,2,4\nscrew,3,3,6\nAll,14,6,20\n",
@@ -161,8 +161,9 @@ func TestAConfusionMatrixGivesCounts(t *testing.T) {
 			truth:   classFolders(map[string]int{"bolt": 10, "hex_nut": 4, "screw": 6}),
 			want:    counts,
 		},
+		"equal margins":            {content: "5,1,0\n1,2,0\n0,0,4\n", want: "bolt 5/6 hex_nut 2/3 screw 4/4"},
 		"equal columns":            {content: "4,2,1\n1,3,0\n0,0,4\n", says: "may be transposed"},
-		"a detector's":             {content: detector, says: "background"},
+		"a detector's":             {content: detector, says: "{rows: prediction}"},
 		"a detector's, with rows":  {content: "Predicted" + detector, want: "bolt 8/10 screw 4/6", warns: "false detections"},
 		"a detector's F1":          {content: "Predicted" + detector, metric: "f1", want: "bolt=0.5714 screw=0.8"},
 		"normalised":               {content: normalised, says: "Save the counts"},
@@ -170,23 +171,6 @@ func TestAConfusionMatrixGivesCounts(t *testing.T) {
 		"of pixels":                {content: "true,bolt,screw\nbolt,3e9,1e9\nscrew,0,1e9\n", says: "If they are pixels"},
 		"of pixels, for the IoU":   {content: "true,bolt,screw\nbolt,3e9,1e9\nscrew,0,1e9\n", metric: "miou", want: "bolt=0.75 screw=0.5"},
 	})
-}
-
-func TestASecondModelRevealsATransposedMatrix(t *testing.T) {
-	first, err := trial{content: byPrediction}.read(t)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer first.NDJSON.Close()
-
-	_, err = trial{
-		content: ",bolt,hex_nut,screw\nbolt,10,0,3\nhex_nut,0,4,0\nscrew,0,0,3\n",
-		change:  func(o *Options) { o.Training.Earlier = first.Margins },
-	}.read(t)
-
-	if err == nil || !strings.Contains(err.Error(), "an earlier model") {
-		t.Errorf("got %v", err)
-	}
 }
 
 const ultralyticsOutput = "\x1b[K Class Images Instances Box(P R mAP50 mAP50-95): 100% ━━━━ 2/2 1.1it/s\n" +
@@ -259,11 +243,12 @@ func TestATableOfClassesGivesTheirMetrics(t *testing.T) {
 			metric:  "map",
 			want:    "bolt=0.9 screw=0.7",
 		},
-		"two sets":            {content: table + "bolt,0.5\n", metric: "map", says: "several rows"},
-		"another figure":      {content: table, metric: "dice", says: "rename: {NAME: dice}"},
-		"no metric":           {content: table, says: "add a task"},
-		"a diverged training": {content: "class,ap\nbolt,nan\nscrew,nan\n", metric: "ap", says: "diverged"},
-		"unknown classes":     {content: "Teil,ap\nMutter,0.9\nBolzen,0.2\n", metric: "ap", want: "all=0.2", warns: "If the rows are classes"},
+		"two sets":             {content: table + "bolt,0.5\n", metric: "map", says: "several rows"},
+		"another figure":       {content: table, metric: "dice", says: "rename: {NAME: dice}"},
+		"no metric":            {content: table, says: "add a task"},
+		"a diverged training":  {content: "class,ap\nbolt,nan\nscrew,nan\n", metric: "ap", says: "diverged"},
+		"unknown classes":      {content: "Teil,ap\nMutter,0.9\nBolzen,0.2\n", metric: "ap", says: "If the rows are classes"},
+		"rows that are epochs": {content: "run,ap\na,0.9\nb,0.2\n", metric: "ap", rename: []string{"rows=epoch"}, want: "all=0.2"},
 	})
 }
 
@@ -358,8 +343,16 @@ func TestAPatternReadsTheLastPrintedFigures(t *testing.T) {
 			content: output,
 			metric:  "score",
 			change:  printed("{label}: {score}"),
-			want:    metrics,
-			warns:   "also matches Correct",
+			says:    "also matches Correct",
+		},
+		"other lines beside stated classes": {
+			content: output,
+			metric:  "score",
+			change: func(o *Options) {
+				o.Pattern = "{label}: {score}"
+				o.Classes = []string{"bolt", "hex_nut", "screw"}
+			},
+			want: metrics,
 		},
 	})
 }

@@ -117,14 +117,17 @@ func TestPredictionsGetTheLabelsOfATable(t *testing.T) {
 	}
 
 	runTrials(t, map[string]trial{
-		"by ID":            against(truth, trial{content: "id,prediction\n7,\n07,Bolt\n", want: want}),
-		"by position":      against("part\nbolt\nscrew\n", trial{content: "id,prediction\n1,bolt\n0,bolt\n", want: want}),
-		"by text":          against(truth, trial{content: "text,prediction\nb,x\na,bolt\n", rename: []string{"text=example"}, want: want}),
-		"free answers":     against("id,label\na,42\nb,7\n", trial{content: "id,prediction\na,42.0\nb,no\n", want: "42 1/1 7 0/1"}),
-		"a missing one":    against(truth, trial{content: "id,prediction\n07,bolt\n", want: "bolt 1/1", warns: "Only 1 of the 2"}),
-		"an unknown ID":    against(truth, trial{content: "id,prediction\n8,bolt\n", says: `has "8" as its id`}),
-		"a repeated ID":    against(truth+"7,c,bolt\n", trial{content: "id,prediction\n7,bolt\n", says: "rows 2 and 3"}),
-		"numbered classes": against(truth, trial{content: "id,prediction\n7,2\n07,0\n", says: "classes: [cat, dog]"}),
+		"by ID":                against(truth, trial{content: "id,prediction\n7,\n07,Bolt\n", want: want}),
+		"by position":          against("part\nbolt\nscrew\n", trial{content: "id,prediction\n1,bolt\n0,bolt\n", want: want}),
+		"by text":              against(truth, trial{content: "text,prediction\nb,x\na,bolt\n", rename: []string{"text=example"}, want: want}),
+		"free answers":         against("id,label\na,42\nb,7\n", trial{content: "id,prediction\na,42.0\nb,no\n", want: "42 1/1 7 0/1"}),
+		"a missing one":        against(truth, trial{content: "id,prediction\n07,bolt\n", want: want, warns: "1 of the 2"}),
+		"of another split":     against("id,label,split\n1,bolt,test\n2,screw,test\n3,bolt,train\n", trial{content: "id,prediction\n1,bolt\n", want: want, warns: "1 of the 2"}),
+		"with its own results": against(truth, trial{content: "example,correct\n07,yes\n", want: "unknown 1/2", warns: "1 of the 2"}),
+		"another column":       against("id,label,answer\na,x,bolt\n", trial{content: "id,prediction\na,bolt\n", says: "{answer: label}"}),
+		"an unknown ID":        against(truth, trial{content: "id,prediction\n8,bolt\n", says: `has "8" as its id`}),
+		"a repeated ID":        against(truth+"7,c,bolt\n", trial{content: "id,prediction\n7,bolt\n", says: "rows 2 and 3"}),
+		"numbered classes":     against(truth, trial{content: "id,prediction\n7,2\n07,0\n", says: "classes: [cat, dog]"}),
 	})
 }
 

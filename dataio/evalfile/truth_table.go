@@ -3,6 +3,7 @@ package evalfile
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +26,10 @@ type truthTable struct {
 	positions       map[string]int // by ID
 	// factorKeys has the column of each factor, or "".
 	factorKeys []string
+	// splitKey is the column that divides the rows into sets, or "".
+	splitKey string
+	// classes has what each label stands for, once the predictions are joined.
+	classes map[string]string
 }
 
 // keyOf returns the key of a record that is renamed to, or spelled like, the first of some names that it has, or "".
@@ -73,16 +78,14 @@ func (r *reading) readTruthTable() (*truthTable, error) {
 		positions:  map[string]int{},
 		factorKeys: lists.Map(r.space.Factors, func(f loop.Factor) string { return r.keyOf(rows[0], f.Name) }),
 	}
-	if t.labelKey == "" {
-		return nil, fmt.Errorf("none of its columns (%s) is the label: name it with %s",
-			humanize.Printable(humanize.List(lists.SortedKeys(rows[0]))), r.reader.RenameRemedy("COLUMN", labelField))
+	splitKey := r.keyOf(rows[0], summary.SplitHeadings...)
+	splits := lists.Map(rows, func(row records.Record) string { return row.Text(splitKey) })
+	if summary.HasSetName(splits) && len(lists.Set(splits)) > 1 {
+		t.splitKey = splitKey
 	}
 
-	for i, row := range rows {
-		id := strconv.Itoa(i)
-		if t.idKey != "" {
-			id = plain(row.Text(t.idKey))
-		}
+	for i := range rows {
+		id := t.id(i)
 		if first, isRepeated := t.positions[id]; isRepeated {
 			return nil, fmt.Errorf("rows %d and %d both have the %s %.60q: give each its own", first+1, i+1, t.idKey, id)
 		}
@@ -91,9 +94,63 @@ func (r *reading) readTruthTable() (*truthTable, error) {
 	return t, nil
 }
 
+func (t *truthTable) id(position int) string {
+	if t.idKey == "" {
+		return strconv.Itoa(position)
+	}
+	return plain(t.rows[position].Text(t.idKey))
+}
+
+// joinedName returns the name of a row's example. The IDs of two tables may be equal, or whole texts.
+func (r *reading) joinedName(truth *truthTable, position int) string {
+	name := truth.id(position)
+	if !r.IsImported {
+		name = r.GroundTruth + "#" + name
+	}
+	if !isName(name) {
+		return fmt.Sprint(r.GroundTruth, ", row ", position+1)
+	}
+	return name
+}
+
+// rosterOfTable returns the examples of a ground truth that is a table.
+func (r *reading) rosterOfTable(truth *truthTable) *roster {
+	nameOf := truth.id
+	if r.isJoined {
+		nameOf = func(position int) string { return r.joinedName(truth, position) }
+	}
+	positions := maps.Clone(truth.positions)
+	for position := range truth.rows {
+		positions[r.joinedName(truth, position)] = position
+	}
+
+	return &roster{
+		size: len(truth.rows),
+		find: func(name string) int {
+			if position, isFound := positions[plain(name)]; isFound {
+				return position
+			}
+			return -1
+		},
+		failure: func(position int, _ namedExample) row {
+			outcome := row{exampleField: nameOf(position)}
+			if label := truth.classes[plain(truth.rows[position].Text(truth.labelKey))]; isName(label) {
+				r.setClass(outcome, label)
+			}
+			r.copyLevels(outcome, truth, position)
+			return outcome
+		},
+		split: func(position int) string { return truth.rows[position].Text(truth.splitKey) },
+	}
+}
+
 // joinTruthTable gives the rows of Output their labels and factors. After an error, they are unchanged.
 func (r *reading) joinTruthTable() error {
 	truth, err := r.readTruthTable()
+	if err == nil && truth.labelKey == "" {
+		err = fmt.Errorf("none of its columns (%s) is the label: name it with %s",
+			humanize.Printable(humanize.List(lists.SortedKeys(truth.rows[0]))), r.reader.RenameRemedy("COLUMN", labelField))
+	}
 	if err != nil {
 		return fmt.Errorf("the ground truth %s: %w", r.GroundTruth, err)
 	}
@@ -115,12 +172,8 @@ func (r *reading) joinTruthTable() error {
 			return fmt.Errorf("row %d of %s has no %s: add it, or remove the row", position+1, r.GroundTruth, truth.labelKey)
 		}
 
-		// The IDs of two tables may be equal, or whole texts.
-		if !r.IsImported {
-			outcome[exampleField] = r.GroundTruth + "#" + id
-		}
-		if !isName(outcome.text(exampleField)) {
-			outcome[exampleField] = fmt.Sprint(r.GroundTruth, ", row ", position+1)
+		if !r.IsImported || !isName(outcome.text(exampleField)) {
+			outcome[exampleField] = r.joinedName(truth, position)
 		}
 
 		prediction := classes[plain(outcome.text(predictionField))]
@@ -138,10 +191,9 @@ func (r *reading) joinTruthTable() error {
 	}
 
 	r.results.Kind = fmt.Sprintf("predictions, with the column %s of %s, joined by %s", truth.labelKey, r.GroundTruth, joinedBy)
-	if r.results.Rows < int64(len(truth.rows)) {
-		r.results.Warnf("Only %d of the %d rows of %s have a prediction, and the others do not count.",
-			r.results.Rows, len(truth.rows), r.GroundTruth)
-	}
+	truth.classes = classes
+	r.truth = truth
+	r.isJoined = true
 	return nil
 }
 
@@ -180,11 +232,23 @@ func (r *reading) resolveAnswers(truth *truthTable) (map[string]string, error) {
 	case slices.ContainsFunc(predictions, func(prediction string) bool { return isMeant[meanings[prediction]] }):
 	case hasOneSideNumbered && slices.ContainsFunc(answers, classes.Has):
 		return nil, r.errorf("either its predictions or the labels in %s are numbers. %s", r.GroundTruth, r.reader.ClassesRemedy())
+	case truth.columnWith(isPrediction) != "" && r.reader.Rename[truth.labelKey] != labelField:
+		other := truth.columnWith(isPrediction)
+		return nil, r.errorf("no prediction equals a value of the column %s in %s, but some equal those of %s: "+
+			"name the column of the labels, as with %s", truth.labelKey, r.GroundTruth, other, r.reader.RenameRemedy(other, labelField))
 	default:
-		r.results.Warnf("No prediction equals any value of the column %s in %s. If another has the labels, set %s.",
-			truth.labelKey, r.GroundTruth, r.reader.RenameRemedy("COLUMN", labelField))
+		r.results.Warnf("No prediction equals any value of the column %s in %s.", truth.labelKey, r.GroundTruth)
 	}
 	return meanings, nil
+}
+
+// columnWith returns a column other than the IDs and the labels that has one of some values, or "".
+func (t *truthTable) columnWith(isValue map[string]bool) string {
+	column, _ := lists.First(lists.SortedKeys(t.rows[0]), func(key string) bool {
+		hasValue := func(row records.Record) bool { return isValue[plain(row.Text(key))] }
+		return key != t.idKey && key != t.labelKey && slices.ContainsFunc(t.rows, hasValue)
+	})
+	return column
 }
 
 // copyLevels gives an outcome the levels that its row of the ground truth names.

@@ -236,7 +236,7 @@ func (r *Reader) ResolveClasses(names []string, votes Votes, remarks *Remarks) m
 	return best.classes
 }
 
-// explainMeaning says how class numbers were read, and warns if another meaning remains possible.
+// explainMeaning says how class numbers were read, and adds a doubt if another meaning remains possible.
 func (r *Reader) explainMeaning(best meaning, candidates []meaning, votes Votes, remarks *Remarks) {
 	numbers := lists.SortedKeys(best.classes)
 	lists.SortBy(numbers, func(number string) int { return len(number) })
@@ -247,8 +247,9 @@ func (r *Reader) explainMeaning(best meaning, candidates []meaning, votes Votes,
 	for _, other := range candidates {
 		number, differs := lists.First(numbers, func(n string) bool { return best.classes[n] != other.classes[n] })
 		if differs && !r.Classes.IsStated && !votes.prefer(best, other) {
-			remarks.Warnf("Hone reads the class number %s as %s, but by %s it is %s. %s", number, best.classes[number],
-				cmp.Or(other.source, "its name"), other.classes[number], r.ClassesRemedy())
+			remarks.Doubtf("The class number %s is %s by %s, but %s by %s. %s",
+				number, best.classes[number], cmp.Or(best.source, "its name"),
+				other.classes[number], cmp.Or(other.source, "its name"), r.ClassesRemedy())
 			return
 		}
 	}

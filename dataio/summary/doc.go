@@ -11,9 +11,9 @@
 // # Failures
 //
 // A method returns nil for input that it does not recognise, and an error for input that it recognises but cannot
-// read with confidence. An assumption that nothing confirms becomes a warning. Both name the setting that decides the
-// question. A row or column of totals never counts as a class. No printed table takes the place of an unreadable one
-// without an error or a warning.
+// read with confidence. An assumption that nothing confirms becomes one of the [Remarks].Doubts, so that a file's other
+// table can take its place. Both name the setting that decides the question. A row or column of totals never counts as
+// a class. No printed table takes the place of an unreadable one without an error or a doubt.
 //
 // The package does no I/O.
 package summary

@@ -85,7 +85,7 @@ const damageRemedy = "correct the table in that file, or have the script save it
 var countsArray = regexp.MustCompile(`\[\[\s*\d+\.?[\s,]`)
 
 // checkSkipped accounts for the lines first to end, in which a table would have counted in place of the chosen one. A
-// table with the same header is an error, and any other that may have results gets a warning.
+// table with the same header is an error, and any other that may have results gives a doubt.
 func (r *Reader) checkSkipped(chosen printedResult, lines []string, first, end int) error {
 	own := r.headingsOf(lines[chosen.first])
 	for at := first; at < end; at++ {
@@ -103,8 +103,8 @@ func (r *Reader) checkSkipped(chosen printedResult, lines []string, first, end i
 		isSameResult := s != nil && haveSameAccuracy(s, chosen.summary)
 		isMatrix := chosen.isBare && countsArray.MatchString(lines[at])
 		if !isSameResult && (s != nil || IsUnusable(err) || isMatrix || r.isResultsHeader(headings)) {
-			chosen.summary.Warnf("The table at line %d counts, because Hone cannot use that at line %d. If they are of "+
-				"different sets, %s.", chosen.first+1, at+1, r.tableRemedy())
+			chosen.summary.Doubtf("Hone cannot use the table at line %d, and that at line %d may be of another set: %s.",
+				at+1, chosen.first+1, r.tableRemedy())
 		}
 		at += max(1, length) - 1
 	}

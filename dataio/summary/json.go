@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,7 +46,9 @@ func (r *Reader) ReadJSON(document any, path string) (*Summary, error) {
 	}
 
 	// A report and a matrix of the same predictions are one result, and the report has no direction to doubt.
-	lists.SortBy(paths, func(at string) int { return len(found[at].Warnings) })
+	slices.SortStableFunc(paths, func(a, b string) int {
+		return cmp.Or(len(found[a].Doubts)-len(found[b].Doubts), len(found[a].Warnings)-len(found[b].Warnings))
+	})
 	best := found[paths[0]]
 	if slices.ContainsFunc(paths[1:], func(at string) bool { return !haveSameCounts(best, found[at]) }) {
 		return nil, fmt.Errorf("it has several results (%s): to choose one, %s", listOf(paths), r.PartRemedy(paths[0]))

@@ -42,7 +42,7 @@ func (r *Reader) ReadLog(t Table) (*Summary, error) {
 	evaluations := lists.Filter(t[1:], func(row []string) bool {
 		return slices.ContainsFunc(marks, func(mark int) bool { return row[mark] != "" })
 	})
-	hasSteps := r.column(header, StepHeadings...) >= 0
+	hasSteps := r.column(header, StepHeadings...) >= 0 || slices.Contains(StepHeadings, r.Rename[rowsName])
 	if len(evaluations) > 1 && !hasSteps && (!r.WholeSet || column < 0) {
 		return nil, nil // the rows may be examples, or those of a matrix
 	}
@@ -50,6 +50,10 @@ func (r *Reader) ReadLog(t Table) (*Summary, error) {
 	s := newSummary("a log, whose last evaluation counts")
 	if len(t) == 2 {
 		s.Kind = "the metrics of one evaluation"
+	}
+	evaluations, err := r.rowsOfSet(header, evaluations, s)
+	if err != nil {
+		return nil, err
 	}
 	if evaluations != nil {
 		r.readEvaluation(header, evaluations[len(evaluations)-1], all, s)
@@ -59,14 +63,8 @@ func (r *Reader) ReadLog(t Table) (*Summary, error) {
 	}
 
 	if !hasSteps && r.mayBeClasses(evaluations) {
-		s.Warnf("Only the last row counts, although no column numbers epochs or steps. If the rows are classes, "+
-			"name their column with %s.", r.RenameRemedy("COLUMN", "label"))
-	}
-	if split := r.column(header, SplitHeadings...); split >= 0 {
-		sets := lists.Map(evaluations, func(row []string) string { return row[split] })
-		if len(lists.Set(sets)) > 1 {
-			s.Warnf("It has rows of several sets, and the last one counts, whose %s is %s.", header[split], sets[len(sets)-1])
-		}
+		s.Doubtf("No column numbers epochs or steps. If the rows are classes, name their column with %s. "+
+			"If the last row counts, set %s.", r.RenameRemedy("COLUMN", "label"), r.RenameRemedy(rowsName, "epoch"))
 	}
 	if len(s.ByClass) == 0 && len(all) > 0 {
 		s.Notef("It also has figures by class. To use them as the metric, set %s.", r.RenameRemedy(all[0].name, metric))

@@ -173,10 +173,7 @@ func (r *Reader) backgroundOf(m *matrix) int {
 // readMatrix reads the counts of a confusion matrix, and computes the task's metrics from them.
 func (r *Reader) readMatrix(m *matrix) (*Summary, error) {
 	s := newSummary("a confusion matrix")
-	m, err := r.withTrueRows(m, s)
-	if err != nil {
-		return nil, err
-	}
+	m = r.withTrueRows(m, s)
 
 	// A detector's background is no class.
 	names := m.classes

@@ -1,7 +1,6 @@
 package summary
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,9 +17,6 @@ const (
 	predictions = "prediction"
 	rowsName    = "rows"
 )
-
-// Margins are the sums of a matrix's rows and columns. Those of the true classes are the same for every model.
-type Margins struct{ rows, columns []float64 }
 
 var axisWord = regexp.MustCompile(`\b(?:(` + predictedWords + `)|` + trueWords + `|labels?)\b`)
 
@@ -44,35 +40,29 @@ func opposite(axis string) string {
 }
 
 // withTrueRows returns the matrix with a row for each true class, and says in the summary how it has decided that.
-func (r *Reader) withTrueRows(m *matrix, s *Summary) (*matrix, error) {
-	margins := &Margins{rows: m.rowSums(), columns: m.transposed().rowSums()}
-	axis, reason := r.knownDirection(m, margins)
+func (r *Reader) withTrueRows(m *matrix, s *Summary) *matrix {
+	axis, reason := r.knownDirection(m)
 	switch axis {
 	case labels:
 		s.Notef("Its rows are the true classes, %s.", reason)
-		return m, nil
 	case predictions:
 		s.Notef("Its rows are the predicted classes, %s.", reason)
-		return m.transposed(), nil
+		return m.transposed()
+	default:
+		s.Doubtf("The confusion matrix may be transposed, because no heading says what its rows are. Say that they are "+
+			"the true classes, as in scikit-learn, with %s, or the predicted ones, as in Ultralytics, with %s.",
+			r.RenameRemedy(rowsName, labels), r.RenameRemedy(rowsName, predictions))
 	}
-
-	remedy := fmt.Sprintf("Say that the rows are the true classes with %s, or the predicted ones with %s",
-		r.RenameRemedy(rowsName, labels), r.RenameRemedy(rowsName, predictions))
-	if doubt := r.doubtOfDirection(m, margins); doubt != "" {
-		return nil, fmt.Errorf("the confusion matrix may be transposed: %s. %s", doubt, remedy)
-	}
-
-	s.Margins = margins
-	s.Warnf("The confusion matrix could be transposed, because no heading says what its rows are. "+
-		"Hone takes them for the true classes, as scikit-learn writes them. %s.", remedy)
-	return m, nil
+	return m
 }
 
 // knownDirection returns what the rows are, and the evidence for it. axis is "" if there is none.
-func (r *Reader) knownDirection(m *matrix, margins *Margins) (axis, reason string) {
+func (r *Reader) knownDirection(m *matrix) (axis, reason string) {
 	const byGroundTruth = "as the sizes of the classes in the ground truth show"
-	rowsMatch := r.matchesSupports(margins.rows)
-	columnsMatch := r.matchesSupports(margins.columns)
+	rows := m.rowSums()
+	columns := m.transposed().rowSums()
+	rowsMatch := r.matchesSupports(rows)
+	columnsMatch := r.matchesSupports(columns)
 
 	switch {
 	case axisOf(r.Rename[rowsName]) != "":
@@ -83,28 +73,12 @@ func (r *Reader) knownDirection(m *matrix, margins *Margins) (axis, reason strin
 		return predictions, byGroundTruth
 	case axisOf(m.heading) != "":
 		return axisOf(m.heading), "as its heading says"
-	case m.hasCounts() && areEqual(margins.rows):
+	case m.hasCounts() && areEqual(rows):
 		return labels, "since all have the same number of examples"
+	case slices.Equal(rows, columns):
+		return labels, "or else each class has the same figures"
 	}
 	return "", ""
-}
-
-// doubtOfDirection returns a reason to think that the rows are not the true classes, or "".
-func (r *Reader) doubtOfDirection(m *matrix, margins *Margins) string {
-	onlyRowsChanged := r.Earlier != nil && slices.Equal(margins.columns, r.Earlier.columns) &&
-		!slices.Equal(margins.rows, r.Earlier.rows)
-
-	switch {
-	case r.backgroundOf(m) >= 0:
-		return "it has a detector's background class, and detectors differ in what the rows are"
-	case !m.hasCounts() && areShares(margins.columns) && !areShares(margins.rows):
-		return "its columns are normalised, and its rows are not"
-	case onlyRowsChanged:
-		return "its columns have the same sums as those of an earlier model, and its rows do not"
-	case len(m.classes) > 2 && areEqual(margins.columns) && !areEqual(margins.rows): // two may be equal by chance
-		return "its columns all have the same sum, and its rows do not"
-	}
-	return ""
 }
 
 func areEqual(sums []float64) bool { return slices.Min(sums) == slices.Max(sums) }

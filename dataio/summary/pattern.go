@@ -239,8 +239,10 @@ func (r *Reader) readClassLines(header []string, byName map[string][]string) (*S
 	if s == nil {
 		return nil, cmp.Or(err, errors.New("the matches are no table of classes"))
 	}
-	if others != nil {
-		s.Warnf("The pattern also matches %s. These are no classes of the samples, and are left out.", listOf(others))
+	if others != nil && r.Classes.IsStated {
+		s.Notef("The pattern also matches %s. These are not among your classes, and are left out.", listOf(others))
+	} else if others != nil {
+		s.Doubtf("The pattern also matches %s, which may be classes that no sample has. %s", listOf(others), r.ClassesRemedy())
 	}
 	return s, nil
 }

@@ -26,8 +26,8 @@ type Reader struct {
 	// Supports has the number of examples of each class in the ground truth, if there is any. The results may be on
 	// another set, so it counts only where it matches.
 	Supports map[string]int64
-	// Earlier has the margins of an earlier model's confusion matrix on the same set, or is nil.
-	Earlier *Margins
+	// Set names the evaluation set that the results are for, or is "".
+	Set string
 	// UsesFlags makes remedies name the flags of a command, instead of the keys of hone.yaml.
 	UsesFlags bool
 	// IgnoresHarness reads the table of lm-evaluation-harness like any other: see package behaviours.
@@ -217,6 +217,7 @@ func (r *Reader) finish(s *Summary) *Summary {
 			s.Whole[r.Verdict] = scaleOf(byClass) * float64(correct) / float64(total)
 		}
 	case byClass != nil:
+		s.unusedCounts = s.Counts
 		s.Counts = nil // they would steer by another figure than the verdict's, and may count pixels
 		if !hasWhole {
 			s.Notef("The set's %s is the unweighted mean of its classes.", r.Verdict)

@@ -2,6 +2,7 @@ package summary
 
 import (
 	"fmt"
+	"slices"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -22,9 +23,10 @@ type Summary struct {
 	// ByClass has the metrics of each class, and Whole those of the whole set.
 	ByClass map[string]Metrics
 	Whole   Metrics
-	// Margins is set for a confusion matrix whose direction was assumed.
-	Margins *Margins
 	Remarks
+
+	// unusedCounts are those that the verdict's metric has replaced.
+	unusedCounts []Count
 }
 
 // Metrics maps the names of a task's metrics to their values.
@@ -38,7 +40,8 @@ type Count struct {
 }
 
 // Remarks are sentences for the user. Notes say how a file was read, and warnings what may be wrong with that.
-type Remarks struct{ Notes, Warnings []string }
+// Doubts are guesses that can change a figure, each with the setting that decides it. Figures with a doubt are unusable.
+type Remarks struct{ Notes, Warnings, Doubts []string }
 
 // Notef adds a note.
 func (r *Remarks) Notef(format string, args ...any) {
@@ -50,10 +53,16 @@ func (r *Remarks) Warnf(format string, args ...any) {
 	r.Warnings = lists.AppendUnique(r.Warnings, fmt.Sprintf(format, args...))
 }
 
+// Doubtf adds a doubt.
+func (r *Remarks) Doubtf(format string, args ...any) {
+	r.Doubts = lists.AppendUnique(r.Doubts, fmt.Sprintf(format, args...))
+}
+
 // Add adds other remarks.
 func (r *Remarks) Add(other Remarks) {
 	r.Notes = append(r.Notes, other.Notes...)
 	r.Warnings = append(r.Warnings, other.Warnings...)
+	r.Doubts = append(r.Doubts, other.Doubts...)
 }
 
 func newSummary(kind string) *Summary {
@@ -87,6 +96,9 @@ func (s *Summary) classValues(metric string) (values []float64) {
 	}
 	return values
 }
+
+// Examples returns the counts of the examples behind the figures, or nil if the file has none.
+func (s *Summary) Examples() []Count { return slices.Concat(s.Counts, s.unusedCounts) }
 
 // examples returns the number of counted examples, and of those that are correct.
 func (s *Summary) examples() (total, correct int64) {

@@ -32,10 +32,11 @@ func (s *Script) validationSet() string {
 }
 
 // GroundTruthOf returns the labelled data of an evaluation set, or "". The default is the key validation, unless another
-// set is named after it.
+// set is named after it. An empty entry under ground_truth says that the set has none.
 func (s *Script) GroundTruthOf(set string) string {
 	validation := s.validationSet()
-	isDefault := s.GroundTruth[set] == "" && (validation == "" || validation == set)
+	_, isStated := s.GroundTruth[set]
+	isDefault := !isStated && (validation == "" || validation == set)
 	if isDefault && Exists(s.Validation) {
 		return s.Validation
 	}
@@ -90,7 +91,7 @@ func (p *Project) checkResults() error {
 			return fmt.Errorf("ground_truth: %q is none of the evaluation sets, which are %s",
 				set, humanize.List(lists.SortedKeys(s.Sets())))
 		}
-		if !Exists(s.GroundTruth[set]) && p.Setup == "" { // a setup may yet create it
+		if s.GroundTruth[set] != "" && !Exists(s.GroundTruth[set]) && p.Setup == "" { // a setup may yet create it
 			return fmt.Errorf("ground_truth: %s does not exist", s.GroundTruth[set])
 		}
 	}

@@ -85,7 +85,8 @@ func (s *Sources) TrainsAlike(files map[string]string, inputs *TrainingInputs) b
 	}
 
 	// A correction may bring the ground truth into the project.
-	truth := pathSet(lists.Set(lists.Map(lists.SortedValues(p.Script.GroundTruth), filepath.Clean)))
+	paths := lists.Filter(lists.SortedValues(p.Script.GroundTruth), func(path string) bool { return path != "" })
+	truth := pathSet(lists.Set(lists.Map(paths, filepath.Clean)))
 	for name, digest := range present {
 		if files[name] == "" && truth.covers(name) {
 			corrected[name] = digest

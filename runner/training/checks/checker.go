@@ -189,7 +189,7 @@ func (k *Checker) testedContents(
 		return nil, err
 	}
 
-	if len(tested) == 0 && isOnlySet && k.Script.GroundTruth[set] == "" {
+	if _, isStated := k.Script.GroundTruth[set]; len(tested) == 0 && isOnlySet && !isStated {
 		maps.Copy(tested, k.validation)
 	}
 	if len(tested) == 0 {

@@ -54,16 +54,19 @@ func (t *Tests) load(ctx context.Context) []*testSet {
 	return t.sets
 }
 
-// loadNamed reads those of a training job's paths that have a name such as test. It must precede the first training.
-func (t *Tests) loadNamed(ctx context.Context, paths []string) {
-	t.named = nil
-	for _, path := range lists.Filter(paths, evaluationFolder.MatchString) {
-		isKnown := func(set *testSet) bool { return filetree.IsWithin(path, filepath.Clean(set.path)) }
+// NamedTests returns those of a training job's paths that have a name such as test, and that the project does not
+// declare as evaluation data.
+func NamedTests(p *project.Project, trainingPaths []string) []string {
+	return lists.Filter(trainingPaths, func(path string) bool {
+		isDeclared := func(declared string) bool { return filetree.IsWithin(path, filepath.Clean(declared)) }
 		isData := filetree.IsDir(path) || tableFile.MatchString(path)
-		if isData && !slices.ContainsFunc(t.load(ctx), isKnown) {
-			t.named = append(t.named, t.readSet(ctx, path))
-		}
-	}
+		return evaluationFolder.MatchString(path) && isData && !slices.ContainsFunc(p.Script.EvaluationData(), isDeclared)
+	})
+}
+
+// loadNamed reads the [NamedTests]. It must precede the first training.
+func (t *Tests) loadNamed(ctx context.Context, paths []string) {
+	t.named = lists.Map(NamedTests(t.project, paths), func(path string) *testSet { return t.readSet(ctx, path) })
 }
 
 func (t *Tests) readSet(ctx context.Context, path string) *testSet {

@@ -51,6 +51,7 @@ func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *La
 	outputs.dataFolder = &export.Folder{Format: t.Script.Format, Classes: on.Classes, ClassFactor: t.ClassFactor()}
 	options := outputs.readOptions()
 	options.GroundTruth = on.GroundTruth
+	options.SetName = on.EvalSet
 	options.EvalSet = on.Split
 	options.IsImported = on.IsImported
 	options.Training.Original = on.Original

@@ -7,20 +7,13 @@ import (
 	"sync"
 
 	"hone/dataio/evalfile"
-	"hone/dataio/summary"
 	"hone/internal/humanize"
 )
 
 // readings remembers how the results of a run's earlier trainings were read.
 type readings struct {
-	// printed has the sentences that the user has seen, and bySet the latest [summary.Margins] of each evaluation set.
-	printed, bySet sync.Map
-}
-
-func (r *readings) margins(set string) *summary.Margins {
-	stored, _ := r.bySet.Load(set)
-	margins, _ := stored.(*summary.Margins)
-	return margins
+	// printed has the sentences that the user has seen.
+	printed sync.Map
 }
 
 func (r *readings) isNew(sentence string) bool {
@@ -30,8 +23,6 @@ func (r *readings) isNew(sentence string) bool {
 
 // explainReading says how a set's file was read, unless an earlier one was read in the same way.
 func (t *Runner) explainReading(set, file string, results *evalfile.Results) {
-	t.readings.bySet.Store(set, results.Margins)
-
 	kind := cmp.Or(results.Kind, "a table with a row for each example")
 	notes := humanize.Optional(" %s", strings.Join(results.Notes, " "))
 	if t.readings.isNew(set + kind + notes) {

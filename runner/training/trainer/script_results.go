@@ -145,27 +145,74 @@ func lastCheckpoint(paths []string) []string {
 	return []string{byStep[slices.Max(lists.SortedKeys(byStep))]}
 }
 
-// postSet posts the outcomes on an evaluation set. source is a pattern for its file, or for the printed output.
-func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string) error {
+// prepareSet returns the file with the outcomes on an evaluation set, and how to read it. source is a pattern for that
+// file, or for the printed output.
+func (s *scriptResults) prepareSet(ctx context.Context, set, source string) (string, evalfile.Options, error) {
 	options := s.readOptions()
 	options.GroundTruth = s.Script.GroundTruthOf(set)
+	options.Truth = s.truthKind(set)
+	options.SetName = set
 	options.EvalSet = s.Reading(set).EvalSet
 	options.IsImported = s.isDataset(ctx, set)
-	options.Training.Earlier = s.readings.margins(set)
 	if options.GroundTruth == s.Script.Validation {
 		options.Training.ConvertedTruth = s.dataFolder.ConvertedCOCO(options.EvalSet)
+		options.Training.TruthCopy = filepath.Join(s.dataFolder.Dir, "val")
 	}
 
-	path := filepath.Join(s.resultsDir, outputFile)
-	var err error
 	if summary.IsPattern(source) {
 		options.Pattern = source
-	} else {
-		path, err = s.findFile(source, &options)
+		return filepath.Join(s.resultsDir, outputFile), options, nil
 	}
+	path, err := s.findFile(source, &options)
+	return path, options, err
+}
+
+// truthKind says how certain it is that a set's results are about the examples of its ground truth.
+func (s *scriptResults) truthKind(set string) evalfile.TruthKind {
+	switch {
+	case s.Script.OwnGroundTruth(set) != "":
+		return evalfile.StatedTruth
+	case s.NamesOtherTests != nil && s.NamesOtherTests():
+		return evalfile.UnlikelyTruth
+	}
+	return evalfile.DefaultTruth
+}
+
+// examplesOfOtherSets returns the names of the examples in each set but one. It skips a set that cannot be read, whose
+// own reading reports that.
+func (s *scriptResults) examplesOfOtherSets(ctx context.Context, set string) (bySet [][]string) {
+	for other, source := range s.Script.Sets() {
+		path, options, err := s.prepareSet(ctx, other, source)
+		if other == set || err != nil {
+			continue
+		}
+		options.Output += ".other"
+		options.Training.KeepsOmissions = true
+		results, err := evalfile.Read(ctx, path, options)
+		_ = os.Remove(options.Output) // the open file stays readable
+		if err != nil {
+			continue
+		}
+
+		var names []string
+		for row, err := range api.DecodeLines[struct{ Example string }](results.NDJSON) {
+			if err == nil {
+				names = append(names, row.Example)
+			}
+		}
+		_ = results.NDJSON.Close()
+		bySet = append(bySet, names)
+	}
+	return bySet
+}
+
+// postSet posts the outcomes on an evaluation set.
+func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string) error {
+	path, options, err := s.prepareSet(ctx, set, source)
 	if err != nil {
 		return err
 	}
+	options.Training.OtherSets = func() [][]string { return s.examplesOfOtherSets(ctx, set) }
 
 	results, err := evalfile.Read(ctx, path, options)
 	if err != nil {
