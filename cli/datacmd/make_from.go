@@ -119,7 +119,7 @@ func (m *makeRun) addValidation(options *export.Options) {
 		m.notef("The export has shards. For a trainer that reads train.jsonl, concatenate its *.jsonl files.")
 	case isLikeTraining && project.Exists(validation):
 		options.Validation = validation
-		m.notef("%s will link to the validation data in %s.", filepath.Join(options.Dir, "val"), validation)
+		m.notef("%s will link to a copy of the validation data in %s.", filepath.Join(options.Dir, "val"), validation)
 	case export.FolderFormat(options.Format) == "yolo":
 		m.notef("Warning: the export has no validation data, so val in its data.yaml names the training images. " +
 			"Before you train, set val to your real images.")

@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/mirror"
 	"hone/loop"
 )
 
@@ -190,6 +191,10 @@ func (r *reading) checkExamples() error {
 
 	return r.editSampleRows(func(outcome row) error {
 		dropLongAnswers(outcome)
+		// Each training has its own copy of the test images, whose path a trainer finds if it resolves links.
+		if example := outcome.text(exampleField); mirror.OriginalOf(example) != example {
+			outcome[exampleField] = mirror.OriginalOf(example)
+		}
 		if outcome[sampleField] != nil {
 			if err := r.nameTestedSample(outcome); err != nil {
 				return err

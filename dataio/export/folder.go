@@ -41,7 +41,7 @@ type Folder struct {
 	Levels []string
 	// Warn is told of defective samples, and of classes that a reader would get wrong.
 	Warn func(warning string)
-	// Validation, if set, is the absolute path of the user's own data, to which the link val leads.
+	// Validation, if set, is the absolute path of the user's own data. val leads to copies of them.
 	Validation string
 	// Reading says how to read them.
 	Reading realdata.Options
@@ -99,7 +99,7 @@ func keyOfFile(path string) string {
 
 // Remove deletes the folder.
 func (f *Folder) Remove() error {
-	if err := f.keepUsersFiles(); err != nil {
+	if err := errors.Join(f.keepUsersFiles(), f.copies().Remove()); err != nil {
 		return err
 	}
 	rescue.Unmark(f.Dir)
@@ -198,10 +198,14 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	if err := f.loadValidation(); err != nil {
 		return err
 	}
-	if err := f.complete(ctx, e, keys); err != nil || !f.HoldsOut {
+	err = f.complete(ctx, e, keys)
+	if err == nil && f.HoldsOut {
+		err = f.holdOut()
+	}
+	if err != nil {
 		return err
 	}
-	return f.holdOut()
+	return f.linkToCopies()
 }
 
 // complete adds the validation data, and the files that list the samples and their classes.

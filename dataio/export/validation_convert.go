@@ -16,7 +16,7 @@ import (
 )
 
 // convertedDir has the validation data in the layout of the samples, if the user's are in another. val still leads to
-// the originals.
+// the data in their own layout.
 const convertedDir = "val_converted"
 
 // ConvertedCOCO returns the COCO file that was written from the validation data, or "". An evaluation set that is named

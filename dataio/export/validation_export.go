@@ -53,8 +53,10 @@ func (e *Export) finishWithValidation(ctx context.Context) error {
 	}
 	if errors.Is(err, fs.ErrExist) {
 		return loop.Conflict("--to", "%s has files in place of the links to the validation data: move it away", val)
+	} else if err != nil {
+		return err
 	}
-	return err
+	return f.linkToCopies()
 }
 
 // removeLinks deletes the links and the empty folders of a tree. Other files may be the user's only copies.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/rescue"
 	"hone/loop"
 )
 
@@ -80,5 +81,40 @@ func TestARepeatedExportKeepsTheUsersFilesInVal(t *testing.T) {
 
 	if !errors.Is(err, loop.ErrConflict) || !exists(val+"/images/v.png") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestATrainerCannotChangeTheValidationDataC42(t *testing.T) {
+	const box = "0 0.5 0.5 1 1"
+	for name, c := range map[string]struct {
+		files map[string]string
+		// below is the folder that the user names, and image and labels are what the trainer opens.
+		below, image, labels string
+	}{
+		"in place":      {yoloValidation, "", "val/images/v.png", "val/labels/v.txt"},
+		"labels beside": {yoloValidation, "images", "val/v.png", "val/../labels/v.txt"},
+		"converted": {
+			map[string]string{"classes.txt": "Nut", "images/v.png": "", "images/v.txt": box},
+			"", "val_converted/images/v.png", "val/images/v.txt",
+		},
+	} {
+		options := optionsOfTraining(t, "yolo", c.files, "nut", "washer", "bolt")
+		originals := rescue.Below(options.Validation)
+		options.Validation = filepath.Join(options.Validation, c.below)
+		if _, err := newAlbum(t, 2).export(t, options); err != nil {
+			t.Fatal(name, err)
+		}
+
+		for _, file := range []string{c.image, c.labels} {
+			path := options.Dir + "/" + file
+			if !exists(path) || os.WriteFile(path, []byte("changed"), 0o666) != nil {
+				t.Errorf("%s: the trainer cannot use %s", name, file)
+			}
+		}
+		for file, path := range originals {
+			if content, _ := os.ReadFile(path); string(content) == "changed" {
+				t.Errorf("%s: the user's %s has changed", name, file)
+			}
+		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 
 // This file creates val. It is a link to the user's folder, unless a trainer would then find other examples than were
 // read. In that case, it has a link to each file, because many readers do not follow a link to a folder.
+// validation_copy.go then points the links at copies.
 
 // linkValidation creates val in the layout of the user's validation data, if there are any.
 func (f *Folder) linkValidation() error {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"hone/dataio/export"
+	"hone/internal/mirror"
 	"hone/program/placeholder"
 	"hone/runner/project"
 )
@@ -84,8 +85,7 @@ func (t *Runner) RunPredict(ctx context.Context, model, images, results string) 
 	if err := errors.Join(os.RemoveAll(results), os.MkdirAll(results, 0o755)); err != nil {
 		return "", err
 	}
-	values := map[string]string{"model": model, "images": images, "results": results}
-	if err := t.RunCommand(ctx, "predict", t.Predict, values); err != nil {
+	if err := t.predictOnCopy(ctx, model, images, results); err != nil {
 		return "", err
 	}
 
@@ -103,4 +103,16 @@ func (t *Runner) RunPredict(ctx context.Context, model, images, results string) 
 	}
 	return "", t.KeyErrorf("predict: the command has left %d tables in {results}: write one, such as predictions.csv",
 		len(tables))
+}
+
+// predictOnCopy runs the command predict on a copy of the images, which it may change (C42). No erasure would reach the
+// copy, so it does not outlive the command.
+func (t *Runner) predictOnCopy(ctx context.Context, model, images, results string) error {
+	copies := &mirror.Mirror{Dir: results + "-" + mirror.Suffix, Warn: t.Warn}
+	err := copies.Update([]string{images})
+	if err == nil {
+		values := map[string]string{"model": model, "images": copies.PathOf(images), "results": results}
+		err = t.RunCommand(ctx, "predict", t.Predict, values)
+	}
+	return errors.Join(err, copies.Remove())
 }
