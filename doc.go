@@ -5,8 +5,9 @@
 // doc.go that describes its responsibility. The domain types and all decisions are in package loop, the binary is in
 // cmd/hone, and the tests that span packages are in tests.
 //
-// Six packages keep their exported names in every later release: api, gate, gpuworker, loop, program and spec. All others,
-// including the subpackages of these six, may change at any time.
+// Hone makes two promises, which docs/compatibility.md explains. A program that follows the latest release's user
+// documentation keeps working, unless users gain from a break that docs/upgrading.md explains. The stored data of every
+// release open, whole. Of the Go packages, that documentation shows only api, so all others may change at any time.
 //
 // # Libraries
 //

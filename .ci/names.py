@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the public names that a change adds: Go and Python names, commands, flags and routes.
+"""Prints the public names that a change adds: Python names, commands, flags and routes.
 
 The next release promises to keep these names, so a reviewer should see them while they can still be made private.
 The change is counted from the base commit of .ci/changed.
@@ -38,10 +38,6 @@ def words_of(*command: str | Path, folder: Path = ROOT) -> list[str]:
     return subprocess.check_output(command, cwd=folder, text=True).split()
 
 
-def go_names(tree: Path) -> list[str]:
-    return words_of("go", "run", "-trimpath", "./.ci/gonames", "--list", tree)
-
-
 def python_names(tree: Path) -> list[str]:
     return words_of(sys.executable, "-B", "-c", LIST_PYTHON_NAMES, folder=tree / "python/src")
 
@@ -62,12 +58,11 @@ def routes(tree: Path) -> list[str]:
 
 def main() -> None:
     [commit] = words_of(".ci/changed", "--base")
-    archive = subprocess.check_output(["git", "archive", commit, "*.go", "python/src", CLI_PAGE], cwd=ROOT)
+    archive = subprocess.check_output(["git", "archive", commit, "python/src", CLI_PAGE, ROUTE_LISTS], cwd=ROOT)
 
     with tempfile.TemporaryDirectory() as base:
         subprocess.run(["tar", "-x", "-C", base], input=archive, check=True)
         for kind, names_in in [
-            ("Go names", go_names),
             ("Python names", python_names),
             ("commands and flags", commands_and_flags),
             ("routes", routes),

@@ -1,4 +1,4 @@
-"""What a release of the package offered, trainings and generators still find."""
+"""What the latest release of the package offered, trainings and generators still find."""
 
 import importlib
 import os
@@ -54,11 +54,11 @@ CURRENT = ROOT / "python" / "src"
 RECORDED = ROOT / "tests" / "released" / "testdata"
 
 
-@pytest.fixture(scope="module", params=["python.zip", *sorted(path.name for path in RECORDED.glob("python.*.zip"))])
-def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The package of each release."""
+@pytest.fixture(scope="module")
+def released(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The package of the latest release."""
     folder = tmp_path_factory.mktemp("released")
-    with ZipFile(RECORDED / request.param) as archive:
+    with ZipFile(RECORDED / "python.zip") as archive:
         archive.extractall(folder)
     return folder
 
@@ -86,16 +86,8 @@ def import_programs(released: Path) -> list[str]:
     return programs
 
 
-@pytest.fixture(scope="module")
-def passed_programs() -> set[str]:
-    """Most modules have the same names in several releases."""
-    return set()
-
-
-def test_each_released_module_can_be_the_first_import(released: Path, passed_programs: set[str]) -> None:
-    programs = sorted(set(import_programs(released)) - passed_programs)
-    run_with(CURRENT, FIRST_IMPORTS, *programs, PYTHONDONTWRITEBYTECODE="")  # compile the package only once
-    passed_programs.update(programs)
+def test_each_released_module_can_be_the_first_import(released: Path) -> None:
+    run_with(CURRENT, FIRST_IMPORTS, *import_programs(released), PYTHONDONTWRITEBYTECODE="")  # compile the package only once
 
 
 def test_released_imports_pass_a_type_checker(released: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
@@ -110,7 +102,6 @@ def test_released_imports_pass_a_type_checker(released: Path, tmp_path_factory: 
     subprocess.run([sys.executable, "-m", "mypy", *options, "."], cwd=folder, env=environment, check=True)
 
 
-@pytest.mark.parametrize("released", ["python.zip"], indirect=True)
 def test_pickles_of_the_latest_release_load(released: Path, server: Server, tmp_path: Path) -> None:
     file = str(tmp_path / "checkpoint.pickle")
     run_with(released, DUMP, file, HONE_SERVER=server.url)
@@ -130,11 +121,15 @@ def test_names_and_arguments_are_kept(released: Path) -> None:
             current = importlib.import_module(f"hone.{name}").__name__.removeprefix("hone.")
             changes += griffe.find_breaking_changes(before[name], now[current])
 
-    broken = [change.explain(style) for change in changes]
-    assert not broken, (
-        "Trainings, generators and gates that were written for a release fail with this package. Keep the name and its "
-        "arguments, and have them raise a DeprecationWarning that says what to write instead:\n" + "\n".join(broken)
-    )
+    # The first section of the page is that of the next release.
+    steps = (ROOT / "docs" / "upgrading.md").read_text().split("\n## ")[1]
+    broken = [change.explain(style) for change in changes if f"{name_of(change)}`" not in steps]
+    assert not broken, "Keep these names or, if users gain, name them in docs/upgrading.md:\n" + "\n".join(broken)
+
+
+def name_of(change: griffe.Breakage) -> str:
+    """The parameter that has changed, or else the function or class."""
+    return change.old_value.name if isinstance(change.old_value, griffe.Parameter) else change.obj.name
 
 
 def test_a_job_with_the_released_package_works(released: Path, server: Server) -> None:

@@ -37,16 +37,7 @@ type recordedGenerator struct {
 	Samples map[string]any `json:"samples"`
 }
 
-// upgradeSteps has the steps of docs/upgrading.md, by release.
-var upgradeSteps = map[string]struct{ initFlags, makeFlags, removedFiles []string }{
-	"8161f741": {
-		initFlags:    []string{"--example", "python"},
-		makeFlags:    []string{"--draws", "separate"},
-		removedFiles: []string{"camera.py", "failures.py", "hone.yaml"},
-	},
-}
-
-// Each release's starter and command generators still make the same draws and members. Further members are allowed.
+// The latest release's starter and command generators still make the same draws and members. Further members are allowed.
 func TestReleasedBehaviour(t *testing.T) {
 	long.Medium(t)
 	if *release {
@@ -55,30 +46,16 @@ func TestReleasedBehaviour(t *testing.T) {
 	}
 	t.Parallel()
 
-	records, _ := filepath.Glob(filepath.Join(promises, "behaviour", "*.json"))
-	if len(records) == 0 {
-		t.Fatal("no release is recorded")
-	}
-	for _, record := range records {
-		record = strings.TrimSuffix(record, ".json")
-		t.Run(filepath.Base(record), func(t *testing.T) {
-			t.Parallel()
-			checkBehaviour(t, record)
-		})
-	}
-}
-
-func checkBehaviour(t *testing.T, record string) {
-	steps := upgradeSteps[filepath.Base(record)]
+	record := filepath.Join(promises, "behaviour")
 	s := &starterRun{crew: newCrew(t, patient(t)), binary: honeBinary(t)}
 	starter, err := zip.OpenReader(record + ".zip")
 	noError(t, err)
 	defer starter.Close()
 	noError(t, os.CopyFS(s.data("starter"), starter))
 
-	s.run(t, append([]string{"init", "current"}, steps.initFlags...)...)
+	s.run(t, "init", "current")
 	for _, file := range starter.File {
-		isPromised := !strings.Contains(file.Name, "/") && !slices.Contains(steps.removedFiles, file.Name)
+		isPromised := !strings.Contains(file.Name, "/")
 		if _, err := os.Stat(s.data("current/" + file.Name)); err != nil && isPromised {
 			t.Errorf("hone init no longer writes %s", file.Name)
 		}
@@ -93,7 +70,7 @@ func checkBehaviour(t *testing.T, record string) {
 
 	s.serve(generators)
 	eachGenerator(t, generators, func(t *testing.T, g *recordedGenerator) {
-		for _, difference := range differences(g.Samples, s.samples(t, g, steps.makeFlags), "") {
+		for _, difference := range differences(g.Samples, s.samples(t, g), "") {
 			t.Errorf("%s: %s", g.Command, difference[1:])
 		}
 	})
@@ -110,9 +87,7 @@ func eachGenerator(t *testing.T, generators []recordedGenerator, test func(*test
 
 // recordBehaviour writes a release's record. Leave out the generators that an earlier release cannot run with -skip.
 func recordBehaviour(t *testing.T) {
-	commit, err := exec.CommandContext(t.Context(), "git", "rev-parse", *releasedCommit).Output()
-	noError(t, err)
-	record := filepath.Join(promises, "behaviour", string(commit[:8]))
+	record := filepath.Join(promises, "behaviour")
 	s := &starterRun{crew: newCrew(t, patient(t)), binary: cmp.Or(*releasedBinary, honeBinary(t))}
 
 	s.run(t, "init", "starter")
@@ -125,7 +100,7 @@ func recordBehaviour(t *testing.T) {
 	noError(t, cmp.Or(err, yaml.Unmarshal(text, &generators)))
 	generators = append(generators, s.starterGenerator(t))
 	s.serve(generators)
-	eachGenerator(t, generators, func(t *testing.T, g *recordedGenerator) { g.Samples = s.samples(t, g, nil) })
+	eachGenerator(t, generators, func(t *testing.T, g *recordedGenerator) { g.Samples = s.samples(t, g) })
 	recorded := slices.DeleteFunc(generators, func(g recordedGenerator) bool { return g.Samples == nil })
 	if t.Failed() {
 		return
@@ -185,14 +160,14 @@ func (s *starterRun) serve(generators []recordedGenerator) {
 }
 
 // samples makes four samples with a fixed seed, and returns them in the form of a record.
-func (s *starterRun) samples(t *testing.T, g *recordedGenerator, flags []string) map[string]any {
+func (s *starterRun) samples(t *testing.T, g *recordedGenerator) map[string]any {
 	space, err := spec.ParseSpace([]byte(g.Space))
 	noError(t, err)
 	_, err = s.client.PutSpace(s.ctx, []byte(g.Space))
 	noError(t, err)
 	out := s.data("out-" + g.Name)
 	request := []string{"make", "--space", space.Name, "--generator", g.Name, "--name", g.Name, "--to", out}
-	request = slices.Concat(request, []string{"-n", "4", "--seed", "7"}, flags)
+	request = append(request, "-n", "4", "--seed", "7")
 	if *releasedBinary != "" {
 		s.run(t, request...)
 	} else { // saves a process

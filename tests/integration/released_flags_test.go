@@ -17,8 +17,7 @@ import (
 	"hone/tests/released"
 )
 
-// release has the tests of package released write down what this build promises, beside
-// what earlier ones did.
+// release has the tests of package released write down what this build promises.
 var release = flag.Bool("release", false, "write down what this build promises")
 
 const promises = "../../tests/released/testdata"
@@ -73,8 +72,16 @@ func offered() (lines []string) {
 	return lines
 }
 
-// Scripts call what a release offered: each of its commands is there, and each of their
-// flags takes what it took.
+// hasUpgradeStep reports whether the first section of docs/upgrading.md, which is that of the next release, has a name at
+// the end of a text in code font.
+func hasUpgradeStep(t *testing.T, name string) bool {
+	page, err := os.ReadFile("../../docs/upgrading.md")
+	noError(t, err)
+	return strings.Contains(strings.Split(string(page), "\n## ")[1], name+"`")
+}
+
+// Scripts call what the latest release offered: each of its commands is there, and each of their flags takes what it
+// took, unless the upgrade has a step for that.
 func TestReleasedFlags(t *testing.T) {
 	long.Medium(t)
 	promised := strings.Split(strings.TrimSuffix(released.Flags, "\n"), "\n")
@@ -85,14 +92,17 @@ func TestReleasedFlags(t *testing.T) {
 	for _, line := range promised {
 		command, rest, _ := strings.Cut(line, "\t")
 		name, kind, _ := strings.Cut(rest, "\t")
-		if err := stillParses(command, name, kind); err != nil {
-			t.Errorf("hone %s: %v. Scripts that were written for a release fail here: keep the name, "+
-				"hide it from the help (Hidden: true), and have it do its work and say on stderr what to type instead", command, err)
+		gone := "hone " + command
+		if name != "" {
+			gone = "--" + name
+		}
+		if err := stillParses(command, name, kind); err != nil && !hasUpgradeStep(t, gone) {
+			t.Errorf("hone %s: %v. Keep it or, if users gain, name it in docs/upgrading.md", command, err)
 		}
 	}
 
 	if *release && !t.Failed() {
-		all := slices.Compact(slices.Sorted(slices.Values(append(offered(), promised...))))
+		all := slices.Compact(slices.Sorted(slices.Values(offered())))
 		if err := os.WriteFile(filepath.Join(promises, "flags.tsv"), []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -3,6 +3,7 @@ package integration
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/json"
 	"io"
 	"os"
 	"os/exec"
@@ -12,8 +13,8 @@ import (
 	"hone/tests/released"
 )
 
-// Programs send what a release took and read what it answered: no route, parameter or
-// field is gone, and nothing more is asked for.
+// Programs send what the latest release took and read what it answered: no route, parameter or
+// field is gone, and nothing more is asked for, unless the upgrade has a step for that.
 func TestReleasedRoutes(t *testing.T) {
 	const program = "../../.ci/tool"
 	installed := exec.Command(program, "oasdiff", "--version")
@@ -40,11 +41,21 @@ func TestReleasedRoutes(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	compare := exec.CommandContext(t.Context(), program, "oasdiff", "breaking", "--fail-on", "ERR", "--color", "never", before, "-")
+	compare := exec.CommandContext(t.Context(), program, "oasdiff", "breaking", "--format", "json", before, "-")
 	compare.Stdin = bytes.NewReader(now)
-	if out, err := compare.CombinedOutput(); err != nil {
-		t.Fatalf("programs that were written for a release fail at this build: keep what is gone, mark it as deprecated, "+
-			"and say in its description what replaces it (%v)\n%s", err, out)
+	out, err := compare.Output()
+	noError(t, err)
+	var changes []struct {
+		Level                 int
+		Operation, Path, Text string
+	}
+	noError(t, json.Unmarshal(out, &changes))
+	for _, change := range changes {
+		const breaking = 3
+		if change.Level == breaking && !hasUpgradeStep(t, change.Path) {
+			t.Errorf("%s %s: %s. Keep it or, if users gain, name the route in docs/upgrading.md",
+				change.Operation, change.Path, change.Text)
+		}
 	}
 
 	if *release {

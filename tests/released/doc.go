@@ -1,39 +1,31 @@
-// Package released records the compatibility promise of past releases: users' scripts, programs and stored data keep
-// working with every later build. Only tests import it.
+// Package released records what docs/compatibility.md promises: the interfaces of the latest release, and the stored
+// data of every release. Only tests import it.
 //
-// # Recorded interfaces, their users, and their tests
+// # Records, and their tests
 //
-//	testdata/flags.tsv         commands and flags, to scripts             TestReleasedFlags
-//	testdata/openapi.json.gz   the HTTP routes, to programs               TestReleasedRoutes
-//	api.go, loop.go ...        exported Go names, to programs in Go       the compiler
-//	testdata/python.zip        the Python package, to trainings           python/tests/test_released.py
-//	testdata/python.COMMIT.zip the same, of each earlier release          python/tests/test_released.py
+//	testdata/flags.tsv         the latest commands and flags              TestReleasedFlags
+//	testdata/openapi.json.gz   the latest HTTP routes                     TestReleasedRoutes
+//	testdata/python.zip        the latest Python package                  python/tests/test_released.py
+//	testdata/behaviour.*       the latest starter, and the members and    TestReleasedBehaviour
+//	                           draws of command generators
 //	testdata/stored/N.*        a server's directory and a snapshot, with  TestReleasedData
-//	                           encoding version N of entries and
-//	                           snapshots in force, to operators
-//	testdata/behaviour/*       the starter and command generators, with   TestReleasedBehaviour
-//	                           their samples' members and draws
+//	                           the encoding version N
 //	testdata/projects/*        a half-finished project, and how its       TestReleasedProjects
 //	                           release finishes it
 //
 // Tests without a folder are in tests/integration, which can start a complete server.
 //
-// # Deprecation
+// # Breaking an interface
 //
-// A deprecated feature keeps working, and names its replacement. A flag or a command is hidden from the help and
-// prints a notice on stderr; a route is marked as deprecated in the OpenAPI document; a Go name gets a paragraph
-// "Deprecated: use X."; a Python name warns with DeprecationWarning. Stored data in an older format is migrated when
-// it is opened.
-//
-// A recorded response that was wrong may be corrected: the commit names it, and replaces the recording.
+// A command, flag, route or Python name may go if users gain. Its test passes once the first section of
+// docs/upgrading.md names it in code font. Keep no code for it. Stored data have no such exception: an older format is
+// migrated when it is opened. A recorded response that was wrong may be corrected, and the commit then names it.
 //
 // # Releasing
 //
-// `just release` runs .ci/release and then every check. The script adds the current commit's interfaces to this
-// package, records stored data for its encoding version, and writes the baseline of `just compare` and .ci/changed to
-// testdata/commit. It removes no guarantee: flags, Python packages, behaviour, projects and data accumulate, and it
-// replaces the routes and Go names only if the commit is compatible with the recorded ones. To promise the behaviour of
-// a further command, add it to tests/integration/testdata/generators.yaml.
+// `just release` runs .ci/release and then every check. The script replaces the recorded interfaces by those of the
+// current commit, adds its stored data and its project, and writes the baseline of `just compare` and .ci/changed to
+// testdata/commit. To record the behaviour of a further command, add it to tests/integration/testdata/generators.yaml.
 //
 // testdata/releases lists each release's version and commit. The script rejects a version that is in the committed
 // list, and `just upgrades` tests a rolling upgrade from each commit.

@@ -1,8 +1,6 @@
 package repository
 
 import (
-	"bytes"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -54,7 +52,7 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 		"ordinary change":  {script: "commit loop/a.go; commit bench/REAL.md", want: quick},
 		"fresh clone":      {script: "commit deploy/a; commit loop/a.go; clone", want: "run  deploy:"},
 		"ahead of origin":  {script: "commit deploy/a; clone; commit loop/a.go", want: quick},
-		"shallow clone":    {script: "clone --depth 1", want: " deploy tests python install clients web stress\n"},
+		"shallow clone":    {script: "clone --depth 1", want: " deploy tests python install clients web\n"},
 		"changed test":     {script: "commit loop/a_test.go", want: " python stress\n"},
 		"explicit base":    {script: "commit deploy/a; export HONE_BASE=HEAD", want: quick},
 		"untracked file":   {script: "change server/web/a.js", want: " python web\n"},
@@ -111,36 +109,20 @@ commit README.md
 func TestCIPrintsThePublicNamesThatAChangeAdds(t *testing.T) {
 	long.Medium(t)
 	t.Chdir(root)
-	buildCache, err := exec.CommandContext(t.Context(), "go", "env", "GOCACHE").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
 	const script = `
 add() { mkdir -p "$(dirname "$1")"; printf '%s\n' "${@:2}" >>"$1"; }
-go telemetry off
-add go.mod 'module hone' 'go 1.26'
-for name in api gate gpuworker program spec; do add $name/a.go "package $name" 'func Old() {}'; done
-add loop/a.go 'package loop' 'import "hone/loop/space"' 'type Space = space.Space'
-add loop/space/a.go 'package space' 'import "time"' 'type Space struct{ Old time.Time }'
 add python/src/hone/__init__.py '__all__ = ["Client"]' 'class Client:' '    def old(self): ...'
 add docs/cli.md '### hone run'
 add tests/integration/routes_test.go '"GET /v1/old"'
 commit README.md
 export HONE_BASE=HEAD
 
-add api/a.go 'type New struct{ Field, hidden int }' 'func private() {}'
-add loop/space/a.go 'func (*Space) Method() time.Time { return time.Now() }' 'func Unpromised() {}'
 add python/src/hone/__init__.py '    def new(self): ...' '    def _private(self): ...'
 add docs/cli.md $'| \x60--new N, -n N\x60 | a flag |'
 add tests/integration/routes_test.go '"POST /v1/new"'
 .ci/names.py
 `
-	const want = `
-new Go names: 3
-    api.New
-    api.New.Field
-    loop.Space.Method
-new Python names: 1
+	const want = `new Python names: 1
     hone.Client.new
 new commands and flags: 2
     hone run --new
@@ -149,7 +131,7 @@ new routes: 1
     POST /v1/new
 `
 
-	output, err := inRepository(t, fmt.Sprintf("export GOCACHE=%q", bytes.TrimSpace(buildCache))+script)
+	output, err := inRepository(t, script)
 
 	if err != nil || !strings.HasSuffix(output, want) {
 		t.Errorf("got error %v and output\n%s\nwant%s", err, output, want)

@@ -100,7 +100,7 @@ from ._utils import keys as known, prefetch as ahead, ranks, spool
 
 _compat.register_old_names(globals())
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 
 __all__ = [
     "Asset",
