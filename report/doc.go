@@ -24,7 +24,7 @@
 // page and a report cannot disagree. [FittedSpace] gives the commands a campaign's fitted space.
 //
 // An [Experiment] begins a project's report, and is its page in the web UI. differences.go lists how its arms differ,
-// gallery.go chooses its samples, real_sets.go adds the project's real images, and overlay.go draws their labels.
+// gallery.go chooses its samples, real_sets.go adds the project's real images to that page, and overlay.go draws their labels.
 //
 // # Failures
 //
@@ -36,5 +36,6 @@
 // All input from users, servers and generators is untrusted: it is quoted in SQL and contextually escaped by
 // html/template, and images are decoded, up to loop.MaxPixels, and re-encoded. A page fetches nothing, and runs no
 // script but gallery.js. It stays readable for any space, because slices, levels, rounds and image bytes are bounded.
+// A file has no real example, and names none.
 // I7: only committed samples are shown.
 package report

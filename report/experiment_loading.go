@@ -19,7 +19,8 @@ import (
 // ExperimentOptions say how an experiment's page shows its samples.
 type ExperimentOptions struct {
 	Images *ImageSource
-	// Linked is set if the page may link to others of the web UI.
+	// Linked is set for a page of the web UI. Only such a page may link to others, and show real examples: a file can be
+	// mailed, and no erasure reaches it.
 	Linked bool
 }
 
@@ -75,7 +76,7 @@ func DescribeExperiment(
 	if err := e.addAdvice(ctx, ofArm); err != nil {
 		return nil, err
 	}
-	e.Objects, err = ofArm.objects(ctx)
+	e.Objects, err = ofArm.objects(ctx, o.Linked)
 	if err != nil {
 		return nil, err
 	}
@@ -104,12 +105,12 @@ func (e *Experiment) addGalleries(ctx context.Context, loader *galleryLoader, st
 
 	sets, err := loader.realSets(ctx, e.Name)
 	e.Galleries = loader.ofRealSets(sets)
-	if err == nil && !hasReference(sets, steered.arm) {
+	if err == nil && e.Linked && !hasReference(sets, steered.arm) {
 		err = add(loader.real(ctx, steered))
 	}
-	if err == nil && e.Before != nil {
+	if err == nil && e.Before != nil && e.Linked { // the earlier data may be real too
 		err = add(loader.before(ctx, control, e.Before.Dataset))
-	} else if err == nil {
+	} else if err == nil && e.Before == nil {
 		err = add(loader.generated(ctx, control, "Samples of the control", "true", mainGallery))
 	}
 

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"html/template"
 	"net/http"
+	"slices"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
@@ -97,10 +99,13 @@ func (q *querier) thumbnails(ctx context.Context, n *Numbers) error {
 			continue
 		}
 
-		gallery := sliceGallery{Name: s.Name, Sentence: s.Sentence, Examples: s.Examples}
+		// Any other set than the campaign's own may have real examples.
+		gallery := sliceGallery{Name: s.Name, Sentence: s.Sentence}
+		ownSets := []string{q.arm.Name, loop.EvaluationSet(q.arm.Name)}
 		var requests []imageRequest
 		for _, e := range s.Examples {
-			if e.Sample != "" {
+			if e.Sample != "" && slices.Contains(ownSets, humanize.Unversioned(e.EvalSet)) {
+				gallery.Examples = append(gallery.Examples, e)
 				requests = append(requests, imageRequest{e.Sample, "failed: " + e.EvalSet + " " + e.Example})
 			}
 		}

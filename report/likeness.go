@@ -139,7 +139,7 @@ func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 			return out, nil
 		}
 
-		out.Objects, err = q.objects(ctx)
+		out.Objects, err = q.objects(ctx, false /* showsReal */)
 		if labelled, _ := q.arm.labelledPhotographs(); err != nil || (labelled == reference && out.Objects.Steers()) {
 			return out, err
 		}
@@ -344,22 +344,18 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 	}
 
 	// Find the real images that no sample is near.
-	var far []imageRequest
 	for _, i := range farImages(neighbours.NewReal(realSet.views), realSet.views, datasetSet.views) {
-		far = append(far, realSet.images[i])
 		out.Far = append(out.Far, realSet.images[i].title)
 	}
 
 	// Fetch a strip of thumbnails of each set. titles is in the order of the sets.
 	budget := maxThumbnailBytes
 	titles := []string{
-		"Real images",
 		"Samples of the first round, which is not tilted",
 		fmt.Sprintf("Samples of round %d", q.arm.Round),
-		"The real images farthest from the samples",
 	}
 
-	for i, shown := range [][]imageRequest{realSet.images, firstRound.images, latestRound, far} {
+	for i, shown := range [][]imageRequest{firstRound.images, latestRound} {
 		strip := sliceGallery{Name: titles[i], noLabels: true}
 		if err := q.fetchThumbnails(ctx, &strip, lists.Head(shown, imagesPerSlice), &budget); err != nil {
 			return nil, err
@@ -492,11 +488,10 @@ func (t *GateTilt) Sentences() (out []string) {
 	}
 
 	if len(likeness.Far) > 0 {
-		out = append(out, fmt.Sprintf("The generator did not reproduce %s of %s: none of %s is near. The farthest: %s.",
+		out = append(out, fmt.Sprintf("The generator did not reproduce %s of %s: none of %s is near.",
 			humanize.Thousands(len(likeness.Far)),
 			humanize.Count(likeness.Real, "real image"),
-			humanize.Count(likeness.Samples, "compared sample"),
-			humanize.List(lists.Head(likeness.Far, namedImages))))
+			humanize.Count(likeness.Samples, "compared sample")))
 	} else if len(likeness.strips) > 0 { // it has strips only if there were enough images to look for far ones
 		out = append(out,
 			fmt.Sprintf("None of the %s is unusually far from the samples in layout, colour and sharpness; finer differences are not compared.",
@@ -526,6 +521,14 @@ func (g *Gap) verdict() string {
 		return "The samples look less like the real images than those of the first round."
 	}
 	return "The change is not significant."
+}
+
+// Farthest names the real images that are farthest from the samples, or returns "". A report omits these names.
+func (t *GateTilt) Farthest() string {
+	if t.Likeness == nil {
+		return ""
+	}
+	return humanize.Optional("The farthest real images are %s.", humanize.List(lists.Head(t.Likeness.Far, namedImages)))
 }
 
 // Strips returns the images that the page shows side by side.

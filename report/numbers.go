@@ -23,9 +23,8 @@ type Options struct {
 	// Price is the cost of one hour of generation, in the reader's currency. If it is 0, the campaign's price is used,
 	// if any.
 	Price float64
-	// Renders and RealSets, if set, supply the images that only the folder of an experiment's project has.
-	Renders  Renders
-	RealSets RealSets
+	// Renders, if set, supplies the images that only the folder of an experiment's project has.
+	Renders Renders
 	// Now is the timestamp shown in the report.
 	Now time.Time
 }
@@ -90,7 +89,7 @@ type Numbers struct {
 	latest     *api.Decision  // the latest round's decision; nil before the first round
 	pictures   []sliceGallery // samples of the boosted slices
 	failures   []sliceGallery // failures in slices that appear unlearnable
-	tiltStrips []sliceGallery // real images, beside samples from before and after the tilt
+	tiltStrips []sliceGallery // samples from before and after the tilt
 }
 
 // SliceAccuracy has both campaigns' accuracy curves for one slice.
@@ -295,7 +294,7 @@ func (n *Numbers) addComparison(ctx context.Context, client *api.Client, arms []
 	}
 	summary, err := FindExperiment(ctx, client, name)
 	if err == nil && summary.Project != "" {
-		options := ExperimentOptions{Images: &ImageSource{Renders: o.Renders, RealSets: o.RealSets}}
+		options := ExperimentOptions{Images: &ImageSource{Renders: o.Renders}}
 		n.experiment, err = DescribeExperiment(ctx, client, &summary, verdict, options)
 	}
 	return err

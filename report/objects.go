@@ -78,8 +78,9 @@ func (a *arm) labelledPhotographs() (loop.Reference, bool) {
 	return dataset, found && a.config.TiltBy == loop.LikenessGate
 }
 
-// objects returns nil unless the campaign has labelled photographs that a report may show.
-func (q *querier) objects(ctx context.Context) (*Objects, error) {
+// objects returns nil unless the campaign has labelled photographs that a report may show. Without showsReal, it
+// has their figures, but no crops of them.
+func (q *querier) objects(ctx context.Context, showsReal bool) (*Objects, error) {
 	labelled, found := q.arm.labelledPhotographs()
 	if !found {
 		return nil, nil //nolint:nilnil // the report has no such section
@@ -110,6 +111,9 @@ func (q *querier) objects(ctx context.Context) (*Objects, error) {
 
 	o.measure()
 	for _, set := range o.Sets() {
+		if set == &o.Real && !showsReal {
+			continue
+		}
 		if err := set.addCrops(ctx, q.client); failsReport(err) {
 			return nil, err
 		}

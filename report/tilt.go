@@ -49,8 +49,8 @@ func (q *querier) tiltedRounds(ctx context.Context) (count, latest int, _ error)
 	return rows[0].Count, rows[0].Latest, nil
 }
 
-// addTiltStrips adds three rows of thumbnails to the report of a tilted campaign: real images of its space, and samples
-// of its first and its last round. It adds none if the experiment's description or the section on likeness has such images.
+// addTiltStrips adds two rows of thumbnails to the report of a tilted campaign: samples of its first and its last round.
+// It adds none if the experiment's description or the section on likeness has such images.
 func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
 	if n.experiment != nil || (n.GateTilt != nil && n.GateTilt.Likeness != nil) {
 		return nil
@@ -71,7 +71,7 @@ type stripSource struct {
 	round int
 }
 
-// strips returns a row of thumbnails of the campaign's real images, and one for each source. It omits empty rows.
+// strips returns a row of thumbnails for each source. It omits empty rows.
 func (q *querier) strips(ctx context.Context, sources ...stripSource) (strips []sliceGallery, _ error) {
 	budget := maxThumbnailBytes
 	add := func(title string, digests []string) error {
@@ -82,14 +82,6 @@ func (q *querier) strips(ctx context.Context, sources ...stripSource) (strips []
 			strips = append(strips, strip)
 		}
 		return err
-	}
-
-	photographs, err := q.photographs(ctx)
-	if err == nil {
-		err = add("Real images", lists.Map(photographs, func(row *api.Row) string { return row.Digest.String() }))
-	}
-	if failsReport(err) {
-		return nil, err
 	}
 
 	for _, source := range sources {

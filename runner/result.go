@@ -20,7 +20,6 @@ import (
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
 	"hone/runner/userdata/photos"
-	"hone/runner/userdata/realimages"
 	"hone/verdicts"
 )
 
@@ -140,7 +139,6 @@ func (r *experimentRun) gatherReport(ctx context.Context, result *Result) (*repo
 		Control:    result.ControlCampaign,
 		Comparison: result.Verdict,
 		Renders:    reuse.Renders,
-		RealSets:   realimages.Load,
 		Now:        time.Now(),
 	})
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 	"hone/report"
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/runner/userdata/realimages"
 	"hone/spec/usage"
 	"hone/verdicts"
 )
@@ -71,7 +70,6 @@ func runReport(c *cli.Context, campaign string) error {
 		Exam:     c.String("eval-set"),
 		Price:    c.Float64("price-per-hour"),
 		Renders:  reuse.Renders,
-		RealSets: realimages.Load,
 		Now:      time.Now(),
 	}
 	if !(options.Price >= 0 && options.Price <= 1e9) { // also rejects NaN

@@ -573,6 +573,9 @@ func writeMakeResult(w io.Writer, m *MakeResult) {
 		for _, sentence := range m.Tilt.Sentences() {
 			cmdutil.NewParagraph(w, sentence)
 		}
+		if farthest := m.Tilt.Farthest(); farthest != "" {
+			cmdutil.NewParagraph(w, farthest)
+		}
 		cmdutil.WriteAdvice(w, m.Tilt.Advice)
 	}
 }

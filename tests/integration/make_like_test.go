@@ -66,15 +66,16 @@ func TestMakeLike(t *testing.T) {
 		t.Errorf("%+v, gap %+v", l, l.Gap)
 	}
 	s.expect("round replay like", 0, "identical")
-	s.expect("report like --to -", 0, "Real images</h3> <div class=\"strip\"><img", "Samples of round 8</h3> <div class=\"strip\"><img", `alt="red.png"`)
+	s.expect("report like --to -", 0, "Samples of round 8</h3> <div class=\"strip\"><img", "did not reproduce")
+	if _, page := s.hone("report", "like", "--to", "-"); strings.Contains(page, "red.png") || strings.Count(page, `class="strip"`) != 3 {
+		t.Errorf("the report names a real image, or has %d rows of images", strings.Count(page, `class="strip"`))
+	}
 	if code, _ := s.hone("campaign", "gates", "like", "--gates", "format"); code == 0 {
 		t.Error("the gate that tilts the campaign was removed")
 	}
 	s.expect("make --space shapes --generator shapes --like night -n 400", 0, "light=low from", "real images that did not steer")
 	s.expect("make --space shapes --generator shapes --gates artifacts --tilt-by artifacts.noise -n 400 --seed 1 --name noisy", 0)
-	if code, page := s.hone("report", "noisy", "--to", "-"); code != 0 || strings.Contains(page, "<h3>Real images</h3>") {
-		t.Errorf("exit code %d, or the report of a campaign without photographs shows those of another", code)
-	}
+	s.expect("report noisy --to -", 0, "Samples of the first round")
 	refused := func(says string, args ...string) {
 		t.Helper()
 		if code, _, stderr := hone(t, "", append([]string{"--server", s.server, "make", "--space", "shapes", "--generator", "shapes", "--like", dir, "-n", "200"}, args...)...); code != cmdutil.ExitConflict || !strings.Contains(stderr, says) {

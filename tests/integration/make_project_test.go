@@ -91,8 +91,8 @@ func TestMakeLikeInAProject(t *testing.T) {
 	if first.Committed != 400 || first.Shards == 0 || !strings.Contains(stderr, "gates: blank, likeness") {
 		t.Fatalf("%+v\n%s", first, stderr)
 	}
-	if !strings.Contains(read(first.Report), "Real images</h3>") {
-		t.Error("the report lacks the real images")
+	if page := read(first.Report); strings.Contains(page, "Real images</h3>") || !strings.Contains(page, "Samples of round") {
+		t.Error("the report has real images, or lacks the samples")
 	}
 	space, err := spec.ParseSpace([]byte(read(first.FittedSpace)))
 	noError(t, err)

@@ -177,7 +177,7 @@ func TestEachDaysPhotographsBeginAndSteerARoundC48(t *testing.T) {
 	if got := y.attention(); got != "" {
 		t.Errorf("the attention list is %q", got)
 	}
-	y.expect("report c --to -", 0, "photographs@7", "Real images</h3>")
+	y.expect("report c --to -", 0, "photographs@7")
 
 	// The photographs can be deleted while the campaign runs, and its rounds still replay.
 	y.expect("dataset delete photographs --reason expired --yes", 0)

@@ -101,17 +101,6 @@ func takeLog(t *testing.T, dir, name string) []string {
 	return lines[:len(lines)-1]
 }
 
-// firstPhotograph returns the first real image in a project's report, as a data URL.
-func firstPhotograph(t *testing.T, dir string) string {
-	t.Helper()
-	report, err := os.ReadFile(filepath.Join(dir, "report.html"))
-	match := regexp.MustCompile(`(?s)Real images.*?(data:[^"]+)`).FindSubmatch(report)
-	if match == nil {
-		t.Fatalf("the report has no real images (%v)", err)
-	}
-	return string(match[1])
-}
-
 func TestRunLikeTrainsOnceAndReusesSamples(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
@@ -154,11 +143,11 @@ func TestRunLikeTrainsOnceAndReusesSamples(t *testing.T) {
 	}
 
 	// Other photographs change the tilt, but not the control.
-	removed := firstPhotograph(t, dir)
 	inProject(t, dir, "python3 render.py photos; rm photos/0.png")
 	result, stderr := verdictOf(t, dir)
-	if firstPhotograph(t, dir) == removed {
-		t.Error("the report shows the photographs of an earlier run")
+	page, _ := os.ReadFile(filepath.Join(dir, "report.html"))
+	if regexp.MustCompile(`Real images|\d\.png`).Match(page) || !strings.Contains(string(page), "Samples of the control") {
+		t.Error("the report shows or names real images, or lacks the samples")
 	}
 	if result.Cost.Generated == 0 || !strings.Contains(stderr, "This run needs 520 samples and 2 trainings") {
 		t.Errorf("other photographs: %+v\n%s", result, stderr)
