@@ -203,6 +203,11 @@ var offlineCommands = []string{
 // projectCommands start the project's server, unless another is named.
 var projectCommands = []string{"run", "night", "model promote", "model rollback", "model hold", "model release"}
 
+// independentCommands choose their server by themselves, also in a project's folder.
+var independentCommands = []string{
+	"serve", "demo", "work", "worker run", "gate work", "make", "login", "logout", "token recover", "cluster ca",
+}
+
 // readingCommands can use the data of a project without a running server. Only people's answers change anything.
 var readingCommands = []string{
 	"sql", "open", "report", "gaps", "status", "experiment list", "experiment show",
@@ -234,7 +239,7 @@ func prepare(c *cli.Command, path string) {
 	addCommonFlags(c, path)
 	if slices.Contains(readingCommands, path) {
 		c.Action = runcmd.Reading(c.Action, path == "open")
-	} else {
+	} else if !slices.Contains(slices.Concat(offlineCommands, projectCommands, independentCommands), path) {
 		c.Action = runcmd.Changing(c.Action)
 	}
 	c.Action = withOutputCheck(c.Action, path)

@@ -30,6 +30,9 @@ const pollInterval = 200 * time.Millisecond
 // Read finds or starts the project's server, and calls action. It waits while a short command is using the data.
 // With keep, a server that it has to start stays up until ctx ends.
 func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverURL string) error) error {
+	if serverURL := RunningServer(); serverURL != "" {
+		return action(serverURL)
+	}
 	lock, err := os.Open(project.InRoot(project.StateDir))
 	if err != nil {
 		return err
@@ -49,6 +52,27 @@ func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverUR
 
 	embedded.UnpublishAddress() // a killed run leaves it
 	return onStoppedServer(ctx, stderr, keep, action)
+}
+
+// RunningServer returns the URL of the project's server if another command runs it, and otherwise "".
+func RunningServer() string {
+	if serverURL, _ := embedded.LastingServer(); serverURL != "" {
+		return serverURL
+	}
+	published := embedded.PublishedAddress()
+	if published == "" {
+		return ""
+	}
+
+	lock, err := os.Open(project.InRoot(project.StateDir))
+	if err != nil {
+		return ""
+	}
+	defer lock.Close()
+	if !errors.Is(filelock.TryLock(lock), filelock.ErrLocked) { // a killed run has left the address
+		return ""
+	}
+	return published
 }
 
 // awaitReaders waits a while if a short command such as hone status has the project's lock. Unlike a run, such a command

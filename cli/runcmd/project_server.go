@@ -2,13 +2,12 @@ package runcmd
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/urfave/cli/v2"
 
-	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/loop"
 	"hone/runner"
 	"hone/runner/generation/embedded"
 	"hone/runner/project"
@@ -22,62 +21,37 @@ func Host(c *cli.Context, action func(*runner.Hosted) error) error {
 	return runner.Host(c.Context, options, action)
 }
 
-// Reading returns an action that runs on the project's data, unless a server is named or runs at the default address.
-// With keep, a server that it has to start stays up until Ctrl-C.
+// usesProject reports whether a command is about the data of the project that contains the working directory. A server
+// at the default address may be that of another project.
+func usesProject(c *cli.Context) bool {
+	return !cmdutil.NamesServer(c) && project.Exists(project.InRoot(embedded.ServerDir))
+}
+
+// Reading returns an action that runs on the project's data, unless a server is named. With keep, a server that it has
+// to start stays up until Ctrl-C.
 func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !project.Exists(project.InRoot(embedded.ServerDir)) {
+		if !usesProject(c) {
 			return action(c)
 		}
-		if embedded.DefaultAddressIsFree(c.Context) {
-			return onProjectServer(c, action, keep)
-		}
-
-		if published := embedded.PublishedAddress(); published == "http://"+embedded.DefaultAddress {
-			return onRunningServer(c, published, action)
-		}
-		cmdutil.Notef(c, "reading the server at %s, and not the data of the project in %s",
-			embedded.DefaultAddress, projectFolder())
-		return action(c)
+		return runner.Read(c.Context, c.App.ErrWriter, keep, func(serverURL string) error {
+			return onRunningServer(c, serverURL, action)
+		})
 	}
 }
 
-// Changing wraps a command that needs a running server. If it finds none in a project, it says how to start the
-// project's own, because a plain hone serve would have other data.
+// Changing is like [Reading] for a command that needs a lasting server, and so starts none.
 func Changing(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		err := action(c)
-		problem, isProblem := errors.AsType[*api.Problem](err)
-		if !isProblem || !problem.Unreached || cmdutil.NamesServer(c) {
-			return err
+		if !usesProject(c) {
+			return action(c)
 		}
-
-		data := project.InRoot(embedded.ServerDir)
-		if !project.Exists(data) {
-			return err
+		if serverURL := runner.RunningServer(); serverURL != "" {
+			return onRunningServer(c, serverURL, action)
 		}
-
-		problem.Unreached = false // or cmdutil.ExitCode would add its general hint
-		return fmt.Errorf("%w (to change this project's data, first start its server: hone serve --data %s)",
-			err, humanize.ShellQuote(data))
+		return loop.Conflict("", "to change this project's data, first start its server: hone serve --data %s. "+
+			"To use another server, pass --server", humanize.ShellQuote(project.InRoot(embedded.ServerDir)))
 	}
-}
-
-// WithServer is like [Reading], but in a project's own folder it prefers that project to a server at the default
-// address.
-func WithServer(action cli.ActionFunc) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !project.Exists(embedded.ServerDir) {
-			return Reading(action, false /* keep */)(c)
-		}
-		return onProjectServer(c, action, false /* keep */)
-	}
-}
-
-func onProjectServer(c *cli.Context, action cli.ActionFunc, keep bool) error {
-	return runner.Read(c.Context, c.App.ErrWriter, keep, func(serverURL string) error {
-		return onRunningServer(c, serverURL, action)
-	})
 }
 
 // onRunningServer points a command at the project's server. A campaign that it omits is that of the latest run.
@@ -100,3 +74,6 @@ func projectFolder() string {
 	}
 	return "this folder"
 }
+
+// WithServer is [Reading] for a command that keeps no server.
+func WithServer(action cli.ActionFunc) cli.ActionFunc { return Reading(action, false /* keep */) }

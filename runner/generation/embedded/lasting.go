@@ -12,7 +12,7 @@ import (
 	"hone/runner/project"
 )
 
-// This file lets hone make --from use the project's server while another command keeps it up. That command locks a file
+// This file lets commands use the project's server while another command keeps it up. That command locks a file
 // with the server's URL, so one that a killed command has left means nothing.
 
 const (
@@ -48,10 +48,10 @@ func AnnounceServed(dataDir, serverURL string) (withdraw func()) {
 
 // LastingServer returns the URL of the project's server if another command keeps it up, and otherwise "".
 func LastingServer() (serverURL string, isKept bool) {
-	if serverURL := announced(KeptFile); serverURL != "" {
+	if serverURL := announced(project.InRoot(KeptFile)); serverURL != "" {
 		return serverURL, true
 	}
-	return announced(servedFile), false
+	return announced(project.InRoot(servedFile)), false
 }
 
 func announced(name string) string {
