@@ -13,11 +13,11 @@ import (
 
 	"hone/api"
 	"hone/internal/activity"
+	"hone/internal/gitignore"
 	"hone/internal/humanize"
 	"hone/loop/arms"
 	"hone/report"
 	"hone/report/describe"
-	"hone/runner/generation/embedded"
 	"hone/runner/generation/results"
 	"hone/runner/project"
 	"hone/verdicts"
@@ -133,9 +133,7 @@ func (r *experimentRun) addCommands(result *Result) {
 	}
 	result.ExportCommand = prefix + "hone dataset export " + dataset + format + " --to " + dir + "/samples"
 
-	// Under --keep the project's server stays up, and other commands find it only at the default address.
-	isElsewhere := r.options.Keep && r.serverURL != "http://"+embedded.DefaultAddress
-	if !r.isEmbedded() || isElsewhere {
+	if !r.isEmbedded() {
 		result.ExportCommand += " --server " + humanize.ShellQuote(cmp.Or(r.remoteURL, r.serverURL))
 	}
 
@@ -148,4 +146,12 @@ func (r *experimentRun) addCommands(result *Result) {
 	if !r.isEmbedded() {
 		result.MakeCommand += " --server " + humanize.ShellQuote(r.remoteURL)
 	}
+}
+
+// createResultsDir creates the folder hone-results. Git ignores it, because it has copies and names of real examples.
+func createResultsDir() error {
+	dir := project.ResultsDir("")
+	err := os.MkdirAll(dir, 0o755)
+	gitignore.All(dir)
+	return err
 }

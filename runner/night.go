@@ -104,7 +104,7 @@ func PlayNight(ctx context.Context, options NightOptions, show func(*NightResult
 // openLog sends the messages of the steps, and the output of the project's commands, to the night's log.
 func (r *nightRun) openLog() (io.Closer, error) {
 	path := r.results.Log(r.night.Day)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := errors.Join(createResultsDir(), os.MkdirAll(filepath.Dir(path), 0o755)); err != nil {
 		return nil, err
 	}
 	log, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)

@@ -132,6 +132,9 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 	defer stopWorker()
 
 	defer func() { r.record.abandon(ctx, r.untilInterrupt.Err() != nil) }()
+	if err := createResultsDir(); err != nil {
+		return err
+	}
 	if err := r.createFirstSeed(ctx); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/datadir"
 	"hone/internal/filelock"
+	"hone/internal/gitignore"
 	"hone/internal/invalid"
 	"hone/lake"
 	"hone/loop"
@@ -66,7 +67,12 @@ func OpenLake(location, dir string, copyLimit int64) (*lake.Lake, error) {
 		// evicted.
 		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: location, CacheLimit: copyLimit})
 	}
-	return lake.Open(lake.Options{Dir: cmp.Or(location, filepath.Join(dir, "lake"))})
+
+	store, err := lake.Open(lake.Options{Dir: cmp.Or(location, filepath.Join(dir, "lake"))})
+	if err == nil && location != "" { // the data directory ignores itself
+		gitignore.All(location)
+	}
+	return store, err
 }
 
 // chooseLakeForms lets the lake write the compact forms of objects once every node can read them (C25). Packs have them

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/api/queuename"
 	"hone/cli/cmdutil"
+	"hone/internal/gitignore"
 	"hone/internal/lists"
 	"hone/loop"
 	media "hone/media/annotation"
@@ -117,7 +118,7 @@ func mainFile(c *cli.Context, digest loop.Digest, name string, forBrowser bool) 
 // writeBeside writes a file whose path is relative to the folder of another file.
 func writeBeside(other, file string, content []byte) error {
 	file = filepath.Join(filepath.Dir(other), file)
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+	if err := gitignore.MkdirAll(filepath.Dir(file)); err != nil {
 		return err
 	}
 	return os.WriteFile(file, content, 0o644)

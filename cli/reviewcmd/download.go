@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/gitignore"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -75,7 +76,7 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 // saveMembers writes a sample's files into dir, as SAMPLE.EXT. The names come from the server, so it rejects any that
 // would lead out of dir.
 func saveMembers(dir, sample string, members []loop.Member) error {
-	if err := os.MkdirAll(dir, 0o777); err != nil {
+	if err := gitignore.MkdirAll(dir); err != nil {
 		return err
 	}
 

@@ -3,11 +3,13 @@ package servercmd
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/internal/gitignore"
 	"hone/loop"
 	"hone/server/ca"
 )
@@ -58,5 +60,6 @@ func createCA(path string) ([]byte, error) {
 	if err := authority.Save(path); err != nil {
 		return nil, fmt.Errorf("write %s: %w", path, err)
 	}
+	gitignore.Entries(filepath.Dir(path), filepath.Base(path), "*.token")
 	return authority.PEM(), nil
 }

@@ -10,8 +10,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"hone/internal/filetree"
+	"hone/internal/gitignore"
 )
 
 const (
@@ -20,19 +22,32 @@ const (
 )
 
 var (
-	// ownName matches the entries that Hone creates in a data directory.
-	ownName = regexp.MustCompile(`^(\.hone-data|lock|programs|` +
-		`instance|paces\.json|making|held|assets|code|` + // a worker's
-		`raft|lake|lake-copies|analytics|reserve|gc-by-default|operator\.token|ca(-.+)?\.key|audit\.(jsonl.*|position))$`)
+	// ownNames are the patterns of the entries that Hone creates in a data directory: first a worker's, then a server's.
+	ownNames = strings.Fields(".hone-data lock programs instance paces.json making held " +
+		"raft lake lake-copies analytics reserve gc-by-default operator.token* ca.key ca-*.key audit.jsonl* audit.position")
+	// ambiguousNames are those of a worker's entries that the user's folders may have too.
+	ambiguousNames = []string{"assets", "code"}
 	// randomID matches the identity of a worker or a cluster.
 	randomID = regexp.MustCompile(`^[0-9a-f]{32}( joined)?\n?$`)
 )
 
-// Mark records that an existing directory is a data directory. It ignores a failure, because a server must start even
-// on a full disk; the directory is then recognised like one of an earlier release.
+func isOwnName(name string) bool {
+	return slices.Contains(ambiguousNames, name) || slices.ContainsFunc(ownNames, func(pattern string) bool {
+		isMatch, _ := filepath.Match(pattern, name) // the patterns are valid
+		return isMatch
+	})
+}
+
+// Mark records that an existing directory is a data directory, and keeps Hone's entries out of Git. It ignores a
+// failure, because a server must start even on a full disk; the directory is then recognised like one of an earlier release.
 func Mark(dir string) {
 	if !hasMarker(dir) {
 		_ = os.WriteFile(filepath.Join(dir, markerFile), []byte(markerText), 0o644)
+	}
+	if hasOnlyOwnNames(dir) && !gitignore.IsUsers(dir) {
+		gitignore.All(dir)
+	} else {
+		gitignore.Entries(dir, ownNames...)
 	}
 }
 
@@ -40,8 +55,8 @@ func Mark(dir string) {
 // directory, and for a data directory that has no others. To test a deeper path, test each of its parents too.
 func Owns(path string) bool {
 	name := filepath.Base(path)
-	if parent := filepath.Dir(path); ownName.MatchString(name) && isDataDir(parent) {
-		mayBeUsersToo := name == "assets" || name == "code"
+	if parent := filepath.Dir(path); isOwnName(name) && isDataDir(parent) {
+		mayBeUsersToo := slices.Contains(ambiguousNames, name)
 		hasSentCode := filetree.IsDir(filepath.Join(path, "python", "hone"))
 		return !mayBeUsersToo || hasSentCode || hasOnlyOwnNames(parent)
 	}
@@ -49,7 +64,7 @@ func Owns(path string) bool {
 }
 
 func hasOnlyOwnNames(dir string) bool {
-	isUsers := func(entry fs.DirEntry) bool { return !ownName.MatchString(entry.Name()) }
+	isUsers := func(entry fs.DirEntry) bool { return !isOwnName(entry.Name()) && entry.Name() != gitignore.File }
 	return !slices.ContainsFunc(filetree.Entries(dir), isUsers)
 }
 

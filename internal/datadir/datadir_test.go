@@ -3,6 +3,8 @@ package datadir
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -49,5 +51,21 @@ func TestTheUsersFilesInADataDirectoryStayTheUsers(t *testing.T) {
 		if got := Owns(filepath.Join(dir, name)); got != want {
 			t.Errorf("%s: got %v", name, got)
 		}
+	}
+}
+
+func TestGitIgnoresHonesEntriesAndNotTheUsers(t *testing.T) {
+	rulesOf := func(files map[string]string) []string {
+		dir := folderWith(t, files)
+		Mark(dir)
+		content, _ := os.ReadFile(filepath.Join(dir, ".gitignore"))
+		return strings.Fields(string(content))
+	}
+
+	if rules := rulesOf(map[string]string{"ca.key": ""}); !slices.Equal(rules, []string{"*"}) {
+		t.Errorf("a directory of Hone's alone has the rules %q", rules)
+	}
+	if rules := rulesOf(map[string]string{"train.py": ""}); !slices.Contains(rules, "/ca.key") || slices.Contains(rules, "*") {
+		t.Errorf("a shared directory has the rules %q", rules)
 	}
 }

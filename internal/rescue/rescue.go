@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hone/internal/filetree"
+	"hone/internal/gitignore"
 	"hone/internal/lists"
 )
 
@@ -63,6 +64,7 @@ func Keep(files map[string]string) (string, error) {
 		}
 
 		err := store(dir, files)
+		gitignore.All(base)
 		if errors.Is(err, fs.ErrExist) { // another call has taken a name meanwhile
 			continue
 		}

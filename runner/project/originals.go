@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"hone/internal/filetree"
+	"hone/internal/gitignore"
 	"hone/internal/lists"
 )
 
@@ -62,9 +63,7 @@ func RecordImport(source string, files func() []string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	if err := os.WriteFile(dir+"/.gitignore", []byte("*\n"), 0o644); err != nil {
-		return err
-	}
+	gitignore.All(dir)
 	return WriteState(InRoot(importsFile), lists.SortedKeys(lists.Set(paths)))
 }
 

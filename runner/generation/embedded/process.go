@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"hone/internal/filelock"
+	"hone/internal/gitignore"
 	"hone/loop"
 	"hone/runner/project"
 )
@@ -32,8 +33,8 @@ func Lock(p *project.Project) (*os.File, error) {
 
 	UnpublishAddress() // a killed run leaves it
 
-	// Keep the state out of the user's Git repository.
-	return f, os.WriteFile(filepath.Join(project.StateDir, ".gitignore"), []byte("*\n"), 0o644)
+	gitignore.All(project.StateDir)
+	return f, nil
 }
 
 // PrepareEnvironment sets the variables that child processes inherit. They import this binary's own version of the

@@ -21,6 +21,7 @@ import (
 	"hone/dataio/groundtruth"
 	"hone/dataio/labelled"
 	"hone/internal/activity"
+	"hone/internal/gitignore"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -177,7 +178,7 @@ func fileNames(items []api.LabelledItem) map[string]string {
 
 func (a *Asker) copyPhotographs(files map[string]string) error {
 	key := a.Script.Labels
-	if err := os.MkdirAll(key.Folder, 0o777); err != nil {
+	if err := gitignore.MkdirAll(key.Folder); err != nil {
 		return err
 	}
 

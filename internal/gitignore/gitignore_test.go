@@ -1,0 +1,40 @@
+package gitignore
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func rulesOf(dir string) string {
+	content, _ := os.ReadFile(filepath.Join(dir, File))
+	return string(content)
+}
+
+func TestOnlyAFolderWithoutTheUsersFilesIsIgnored(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.MkdirAll("used/photos", 0o755); err != nil {
+		t.Fatal(err)
+	}
+
+	for dir, want := range map[string]string{"new/export": "*\n", "used": "", ".": ""} {
+		if err := MkdirAll(dir); err != nil || rulesOf(dir) != want {
+			t.Errorf("%s has the rules %q (%v), want %q", dir, rulesOf(dir), err, want)
+		}
+	}
+}
+
+func TestTheUsersRulesStay(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, File), []byte("build"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	All(dir)
+	Entries(dir, "ca.key")
+	Entries(dir, "ca.key", "lake")
+
+	if want := "build\n/ca.key\n/lake\n"; rulesOf(dir) != want {
+		t.Errorf("the rules are %q, want %q", rulesOf(dir), want)
+	}
+}
