@@ -67,7 +67,7 @@ func lowLight(percent int) string {
 
 func (c spaceTeam) selects(query, want string) {
 	c.t.Helper()
-	table, err := currentSQL(c.ctx, c.client, query)
+	table, err := c.client.SQL(c.ctx, query, 0)
 	if got := fmt.Sprint(table.Rows); err != nil || got != want {
 		c.t.Errorf("%s:\n%s, %v, want\n%s", query, got, err, want)
 	}
@@ -94,8 +94,21 @@ func TestDriftDescribesTheNewestWeek(t *testing.T) {
 
 	outdated := c.saved("space.yaml", teamSpace+"  - {name: lens, levels: [clean, smudged]}\n")
 	c.expect("space put --expect 1 "+outdated, 4)
-	c.says("space put "+outdated, "parts@3 created", "factor lens: clean 50%", "light=low 49.94% → 20%",
-		"replaces the target shares of light that parts@2 set (winter)")
+	c.says("space put "+outdated, "would replace the target shares of light that parts@2 set (winter)", "--expect 2")
+	c.expect("space put --reason deployed "+c.saved("first.yaml", teamSpace), 4)
+	c.says("space put --expect 2 "+outdated, "parts@3 created", "factor lens: clean 50%", "light=low 49.94% → 20%")
+}
+
+func TestNewSharesMayReplaceThoseOfARetarget(t *testing.T) {
+	long.Medium(t)
+	c := newSpaceTeam(t)
+	withShares := func(shares string) string {
+		return c.saved("space.yaml", strings.Replace(teamSpace, "low: 0.2, day: 0.8", shares, 1))
+	}
+	c.expect("space put --reason winter "+withShares("low: 0.5, day: 0.5"), 0, "parts@2 created")
+
+	c.expect("space put "+withShares("low: 0.2, day: 0.7, dusk: 0.1"), 4)
+	c.expect("space put "+withShares("low: 0.6, day: 0.4"), 0, "parts@3 created")
 }
 
 func TestNewestWeekOfSeveralSources(t *testing.T) {

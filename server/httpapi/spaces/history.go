@@ -45,33 +45,44 @@ func (c *routes) spaceHistory(ctx context.Context, in *route.Named) (api.PolicyH
 	return out, nil
 }
 
-// replacedRetargets returns a warning if the last version replaces shares that a retarget has set, and otherwise "".
-func replacedRetargets(versions []state.SpaceVersion) string {
-	if len(versions) < 2 {
-		return ""
+// checkKeepsRetargets returns a conflict if next, as an older file does, would lose the shares that a retarget has set in
+// one of a space's versions.
+func checkKeepsRetargets(versions []state.SpaceVersion, next *loop.Space) error {
+	if len(versions) == 0 {
+		return nil
 	}
-	earlier := versions[:len(versions)-1]
-	previous := earlier[len(earlier)-1].Space
-	stored := versions[len(versions)-1].Space
+	latest := versions[len(versions)-1].Space
 
 	factorsByVersion := map[int][]string{}
-	for f, factor := range previous.Factors {
-		if spacechange.MovesShares(previous, stored, f) {
-			if version := retargetOf(earlier, f); version > 0 {
-				factorsByVersion[version] = append(factorsByVersion[version], factor.Name)
-			}
+	for f, factor := range latest.Factors {
+		if !spacechange.MovesShares(latest, next, f) || isNewTarget(versions, next, factor.Name) {
+			continue
+		}
+		if version := retargetOf(versions, f); version > 0 {
+			factorsByVersion[version] = append(factorsByVersion[version], factor.Name)
 		}
 	}
 	if len(factorsByVersion) == 0 {
-		return ""
+		return nil
 	}
 
 	replaced := lists.Map(lists.SortedKeys(factorsByVersion), func(version int) string {
 		return fmt.Sprintf("of %s that %s@%d set (%s)",
-			humanize.List(factorsByVersion[version]), stored.Name, version, versions[version-1].Reason)
+			humanize.List(factorsByVersion[version]), next.Name, version, versions[version-1].Reason)
 	})
-	return fmt.Sprintf("this version replaces the target shares %s. To keep them, copy them into your file from "+
-		"hone space show %s@%d, and store it again", strings.Join(replaced, ", and "), stored.Name, previous.Version)
+	return loop.Conflict("target", "the document would replace the target shares %s: copy them into your file from "+
+		"hone space show %s@%d or, to replace them, run hone space put --expect %[3]d",
+		strings.Join(replaced, ", and "), next.Name, latest.Version)
+}
+
+// isNewTarget reports whether next changes only the latest version's target, and gives a factor shares that it has never
+// had. Somebody has then chosen them.
+func isNewTarget(versions []state.SpaceVersion, next *loop.Space, factor string) bool {
+	hasSameShares := func(v state.SpaceVersion) bool {
+		f := v.Space.Factor(factor)
+		return f >= 0 && !spacechange.MovesShares(v.Space, next, f)
+	}
+	return versions[len(versions)-1].Space.SameButDependence(next) && !slices.ContainsFunc(versions, hasSameShares)
 }
 
 // retargetOf returns the version that gave factor f of the last version its shares, if that was a retarget, or else 0.

@@ -3,8 +3,6 @@ package spaces
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -22,15 +20,7 @@ type putSpaceRequest struct {
 }
 
 func (c *routes) putSpace(ctx context.Context, in *putSpaceRequest) (api.SpacePut, error) {
-	out, err := c.storeDocument(ctx, in.RawBody, api.Because(in.Change))
-	if err != nil || !out.Created {
-		return out, err
-	}
-	if versions := c.versions(ctx, out.Name); len(versions) >= out.Version {
-		warnings := []string{replacedRetargets(versions[:out.Version]), out.Warning}
-		out.Warning = strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), ". Also, ")
-	}
-	return out, nil
+	return c.storeDocument(ctx, in.RawBody, api.Because(in.Change))
 }
 
 // storeDocument stores a document as the next version of its space, with the present results of its asset queries.
@@ -69,6 +59,11 @@ func (c *routes) storeDocument(ctx context.Context, document []byte, why api.Bec
 		isRetry := previous.Document == put.Document
 		if err := route.CheckExpected("space", space.Name, put.Next-1, why.Expected); err != nil && !isRetry {
 			return state.Command{}, err
+		}
+		if why.Expected == 0 && !isRetry { // with an expected version, the caller has seen what it replaces
+			if err := checkKeepsRetargets(s.SpaceVersions(space.Name), &frozen.Space); err != nil {
+				return state.Command{}, err
+			}
 		}
 		return state.Command{PutSpace: put}, nil
 	})
