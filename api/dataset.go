@@ -30,6 +30,8 @@ type Dataset struct {
 	Audit     *loop.Audit `json:"audit,omitempty" doc:"The membership-inference audit, if its campaign has the gate privacy"`
 	Erased    *Erased     `json:"erased,omitempty" doc:"The samples whose bytes were erased. They still count in samples"`
 
+	Withdrawn *RowRanges `json:"withdrawn,omitempty" doc:"The samples that were withdrawn or erased after publication. They still count in samples. A reader that was given no version leaves them out"`
+
 	Space     string `json:"space,omitempty" doc:"The space of an imported version"`
 	ExpiresAt string `json:"expires_at,omitempty" format:"date-time" doc:"When its retention period ends, if it was imported with one"`
 	Expired   bool   `json:"expired,omitempty" doc:"Whether its campaign's keep_rounds has made its samples unreadable. Its manifest and rows stay"`
@@ -37,6 +39,25 @@ type Dataset struct {
 	Unweighted bool `json:"unweighted,omitempty" doc:"Whether it has samples of a round with exact values or submitted scenarios. Their importance weight is unknown, and is given as 1"`
 
 	PresentWeights bool `json:"present_weights,omitempty" doc:"Whether it has training samples of a campaign with weights: present. The route weights then replaces the importance weights of its manifest and rows"`
+}
+
+// RowRanges selects rows of a manifest.
+type RowRanges struct {
+	Ranges [][2]int64 `json:"ranges" doc:"Ascending ranges [first, end), counted from 0"`
+}
+
+// Rows returns the set of selected rows. r may be nil.
+func (r *RowRanges) Rows() map[int64]bool {
+	if r == nil {
+		return nil
+	}
+	rows := map[int64]bool{}
+	for _, span := range r.Ranges {
+		for row := span[0]; row < span[1]; row++ {
+			rows[row] = true
+		}
+	}
+	return rows
 }
 
 // Mixture lists the sources of a mixed dataset version.
@@ -110,6 +131,8 @@ func ImportedUnit(name string, domain loop.Domain, first uint64, samples int) lo
 type Imported struct {
 	Dataset
 	Created bool `json:"created" doc:"False if the latest version already has the same content"`
+
+	Warning string `json:"warning,omitempty" doc:"Names the examples that were left out, because they have been erased"`
 }
 
 // Publish is the body of POST /v1/datasets.

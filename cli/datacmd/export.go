@@ -86,6 +86,7 @@ func runExport(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	options.OmitWithdrawn = !strings.Contains(c.Args().First(), "@")
 	description, err := exportDataset(c.Context, cmdutil.RetryingClient(c), dataset, options, c.App.ErrWriter)
 	if err != nil {
 		return err
@@ -156,8 +157,7 @@ func exportDataset(
 	}
 	defer e.Close()
 
-	// Erased samples are still counted in the version, but have no bytes to export.
-	bar := cmdutil.NewProgressBar(stderr, "samples exported", dataset.Samples-int64(len(dataset.Erased.Rows())))
+	bar := cmdutil.NewProgressBar(stderr, "samples exported", dataset.Samples-int64(len(options.LeftOut(&dataset))))
 	defer bar.Close()
 	return e.Run(ctx, export.Progress{Exported: bar.Set, Note: bar.Note})
 }

@@ -430,6 +430,7 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 
 	resultsDir := project.ResultsDir(m.out.Campaign)
 	if options.Dir != "" {
+		options.OmitWithdrawn = true
 		exported, err := exportDataset(c.Context, m.client, dataset, options, m.stderr)
 		if err != nil {
 			return err

@@ -49,7 +49,8 @@ Example:
 					flags.Strings("only",
 						"among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable")),
 				Description: `A digest selects every sample with that content. Their campaign generates replacements, except for
-imported samples. Published versions keep their data and get an advisory. The replacements are
+imported samples. A dataset's name without a version leaves the samples out. Published versions
+keep their data and get an advisory. The replacements are
 published in NAME.revised and in later rounds.
 
 Example:

@@ -150,7 +150,7 @@ func (e *Export) noteDefects() error {
 			return err
 		}
 		defer manifest.Close()
-		if err := e.defects.addManifest(manifest, e.erased, func(int64, api.ManifestRow) {}); err != nil {
+		if err := e.defects.addManifest(manifest, e.leftOut, func(int64, api.ManifestRow) {}); err != nil {
 			return err
 		}
 	}

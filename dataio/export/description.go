@@ -86,6 +86,8 @@ type Head struct {
 	ShardBy       string      `json:"shard_by,omitempty"`
 	// Erased counts the rows of the manifest that are left out, because their samples were erased.
 	Erased int64 `json:"erased,omitempty"`
+	// Withdrawn counts the further rows that are left out, because their samples were withdrawn.
+	Withdrawn int64 `json:"withdrawn,omitempty"`
 	// RecordKeys is set if JSON lines repeat the keys of a record at their top level. Up to version 0.4 they did not.
 	RecordKeys bool `json:"record_keys,omitempty"`
 	// TrainFolder is set if the classes of an image folder are in train, beside val.

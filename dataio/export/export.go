@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -44,6 +45,8 @@ type Options struct {
 	OrderSeed int64
 	// ShardBy names a factor or derived label. Each of its levels then gets its own shards.
 	ShardBy string
+	// OmitWithdrawn leaves out the samples that were withdrawn after the version was published.
+	OmitWithdrawn bool
 	// Numbering, if it has classes, replaces the space's numbers.
 	Numbering Numbering
 	// Mixing, if set, adds real examples. They must have been read for Format, and Dir must be local.
@@ -51,6 +54,16 @@ type Options struct {
 	// Validation and Reading are those of a [Folder]. Validation needs the format of Numbering, with a file for each sample.
 	Validation string
 	Reading    realdata.Options
+}
+
+// LeftOut returns the set of the rows of a version's manifest that are not exported.
+func (o *Options) LeftOut(d *api.Dataset) map[int64]bool {
+	rows := map[int64]bool{}
+	maps.Copy(rows, d.Erased.Rows())
+	if o.OmitWithdrawn {
+		maps.Copy(rows, d.Withdrawn.Rows())
+	}
+	return rows
 }
 
 // metadataLocation returns the location of the export's metadata files.
@@ -116,8 +129,8 @@ type Export struct {
 	progress Progress
 	// firstRequest, if set, is the number of samples in a request while their size is unknown.
 	firstRequest int64
-	// erased is the set of manifest rows that have no bytes, and are left out (C35).
-	erased map[int64]bool
+	// erased is the set of manifest rows that have no bytes (C35). leftOut has them, and any omitted withdrawn ones.
+	erased, leftOut map[int64]bool
 	// absentFactors is the set of factors that some samples lack.
 	absentFactors map[string]bool
 	// binaryMembers lists, sorted, the members that a table stores as binary although their names declare text.
@@ -168,11 +181,13 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	o.ShardSamples = cmp.Or(o.ShardSamples, shardSamples(d.Samples))
 	o.Order = cmp.Or(o.Order, OrderShuffled)
 	erased := d.Erased.Rows()
+	leftOut := o.LeftOut(&d)
 	head := Head{
 		LayoutVersion: currentLayout,
 		RecordKeys:    o.Format == "jsonl",
 		TrainFolder:   o.Format == imageFolder && o.Validation != "",
 		Erased:        int64(len(erased)),
+		Withdrawn:     int64(len(leftOut) - len(erased)),
 		Dataset:       humanize.Versioned(d.Name, d.Version),
 		Manifest:      d.Manifest,
 		Format:        o.Format,
@@ -199,12 +214,13 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 		options: o,
 		target:  destination,
 		erased:  erased,
+		leftOut: leftOut,
 		assets:  assets,
 	}, nil
 }
 
 // samples returns the number of samples to export.
-func (e *Export) samples() int64 { return e.dataset.Samples - int64(len(e.erased)) }
+func (e *Export) samples() int64 { return e.dataset.Samples - int64(len(e.leftOut)) }
 
 // Close unlocks the directory.
 func (e *Export) Close() { _ = e.target.close() }

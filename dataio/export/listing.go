@@ -88,7 +88,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		if err := setWeight(&row); err != nil {
 			return nil, err
 		}
-		if !row.Erased {
+		if !e.leftOut[rowNumber] {
 			for _, f := range header.Factors {
 				if _, ok := row.Scenario[f.Name]; !ok {
 					e.absentFactors[f.Name] = true
@@ -118,7 +118,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 		return nil, fmt.Errorf("the server sent %d rows of %d", rowNumber, e.dataset.Samples)
 	}
 
-	// Order the rows: shuffle them or not, group them by shard set, and drop the erased ones.
+	// Order the rows: shuffle them or not, group them by shard set, and drop those that are left out.
 	if e.options.Order == OrderShuffled {
 		spooled.order = shuffled(rowNumber, uint64(e.options.OrderSeed), cover.selected())
 	} else {
@@ -128,7 +128,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	if e.options.ShardBy != "" {
 		spooled.order = sets.sort(spooled.order)
 	}
-	spooled.order = slices.DeleteFunc(spooled.order, func(number int64) bool { return e.erased[number] })
+	spooled.order = slices.DeleteFunc(spooled.order, func(number int64) bool { return e.leftOut[number] })
 	return spooled, lines.Flush()
 }
 

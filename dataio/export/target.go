@@ -197,6 +197,10 @@ func (t *target) checkHead(existing Head) error {
 		return loop.Conflict("--to",
 			"%s may hold samples of %s that were erased since; delete it and %s, and export again",
 			t.displayName, existing.Dataset, t.metadataDir)
+	case existing.Withdrawn != t.head.Withdrawn:
+		return loop.Conflict("--to",
+			"%s does not leave out the same withdrawn samples of %s; delete it and %s, and export again",
+			t.displayName, existing.Dataset, t.metadataDir)
 	case existing.TrainFolder != t.head.TrainFolder:
 		return loop.Conflict("--to", "%s holds an export without the folders train and val; choose another directory",
 			t.displayName)
@@ -234,7 +238,8 @@ func (t *target) readDescription() error {
 	t.shards = existing.Shards
 
 	// An export in legacyLayout is accepted whatever its shard layout, if it has the same samples in the same format.
-	sameSamples := existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest && t.head.Erased == 0
+	sameSamples := existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest &&
+		t.head.Erased+t.head.Withdrawn == 0
 	if existing.LayoutVersion == legacyLayout && sameSamples && existing.Format == t.head.Format {
 		existing.Dir = t.displayName
 		existing.MetadataDir = t.metadataDir

@@ -247,6 +247,18 @@ def test_every_cut_of_a_manifest_is_torn() -> None:
             read_manifest(io.BytesIO(text[:cut]))
 
 
+def test_a_name_without_a_version_has_no_withdrawn_sample(server: Server, tmp_path: Path) -> None:
+    for name in ("first", "second", "third"):
+        (tmp_path / f"{name}.txt").write_text(f"the {name} memo")
+    server.hone("import", str(tmp_path), "--space", "shapes", "--name", "memos")
+    server.hone("sample", "withdraw", hone.dataset("memos", server=server.url).rows[1].digest, "--reason", "wrong")
+
+    latest = hone.dataset("memos", server=server.url)
+
+    assert [sample.members["txt"] for sample in latest] == [b"the first memo", b"the third memo"]
+    assert len(hone.dataset("memos@1", server=server.url)) == 3
+
+
 def test_erased_samples_are_left_out(server: Server, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     for name in ("first", "second", "third"):
         (tmp_path / f"{name}.txt").write_text(f"the {name} note")

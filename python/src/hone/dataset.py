@@ -66,7 +66,7 @@ _read_ahead: WeakKeyDictionary[Dataset, ReadAhead] = WeakKeyDictionary()
 
 
 def dataset(name: str, *, server: str | None = None, client: Transport | None = None) -> Dataset:
-    """Opens a published dataset version, ``NAME@VERSION``, or with ``NAME`` the latest.
+    """Opens a published dataset version, ``NAME@VERSION``, or with ``NAME`` the latest without its withdrawn samples.
 
     >>> for sample in hone.dataset("parts-first@1"):                            # doctest: +SKIP
     ...     learn(sample.members["image.png"])
@@ -135,8 +135,10 @@ class Dataset:
         self.erased: int = len(erased)
         """The number of samples whose bytes were erased. They are left out, and :attr:`advisory` says why."""
         samples = len(self.rows)
-        if erased:
-            self.rows = self.rows.picked(row for row in range(samples) if row not in erased)
+        withdrawn = () if version else info.get("withdrawn", {}).get("ranges", ())
+        left_out = erased.union(*(range(first, end) for first, end in withdrawn))
+        if left_out:
+            self.rows = self.rows.picked(row for row in range(samples) if row not in left_out)
 
         self._client = client
         # The scenarios that the samples show. Pickles of released versions have this attribute's name.

@@ -38,7 +38,8 @@ func (c *routes) registerDatasets(to huma.API) {
 		route.Post("/v1/datasets/{name}/import", "import-dataset",
 			"Import staged samples as a dataset's next version", "Datasets", api.RoleTuner),
 		"Outcomes posted with this version as their evaluation set need only name its examples. All digests are",
-		"verified. Errors are reported by example and column, and any error aborts the whole import.")
+		"verified. Errors are reported by example and column, and any error aborts the whole import. Examples that",
+		"the server has erased are left out, and named in the warning.")
 
 	route.Add(to, c, c.listVersions,
 		route.Get("/v1/datasets/{name}", "list-dataset-versions",
@@ -105,6 +106,7 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		Retired:   d.Retired != nil,
 		Expired:   d.Expired,
 		Advisory:  advisory(d),
+		Withdrawn: withdrawnRows(d),
 	}
 	if d.Import != nil {
 		out.Origin = string(d.Import.Origin)
@@ -149,6 +151,24 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		out.Advisory += "; " + out.Revised + " has their replacements"
 	}
 	return out
+}
+
+// withdrawnRows returns the rows whose samples were revoked after publication, or nil.
+func withdrawnRows(d *state.DatasetVersion) *api.RowRanges {
+	if d.Revoked() == 0 {
+		return nil
+	}
+
+	var ranges [][2]int64
+	for number := range d.RevokedRows() {
+		row := int64(number)
+		if last := len(ranges) - 1; last >= 0 && ranges[last][1] == row {
+			ranges[last][1]++
+		} else {
+			ranges = append(ranges, [2]int64{row, row + 1})
+		}
+	}
+	return &api.RowRanges{Ranges: ranges}
 }
 
 // advisory describes the withdrawals, erasures, expiry and retirement that followed a version's publication.
