@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"hone/api/queuename"
@@ -58,6 +59,7 @@ type LabelledItem struct {
 	StatedAuthor string `json:"stated_author,omitempty" doc:"The author that the client stated, if author is a token's name"`
 	At           string `json:"labelled_at,omitempty" format:"date-time"`
 	Random       bool   `json:"random,omitempty" doc:"Whether the example was drawn at random, and not chosen"`
+	HasTask      bool   `json:"has_task,omitempty" doc:"Whether the example has been exported as a task for a labelling tool"`
 
 	Earlier []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced, oldest first"`
 }
@@ -76,11 +78,14 @@ type LabelRequestList struct {
 
 // Labels are one author's answers. A request's body has at most 4 MiB.
 type Labels struct {
-	Labels   []Label `json:"labels" nullable:"false" minItems:"1" maxItems:"10000"`
+	Labels   []Label `json:"labels" nullable:"false" maxItems:"10000" doc:"May be empty only with exported"`
 	Author   string  `json:"author" minLength:"1" maxLength:"128"`
 	Overrule bool    `json:"overrule,omitempty" doc:"Replace other authors' labels instead of failing with 409"`
 	Restore  bool    `json:"restore,omitempty" doc:"With overrule: also record an answer that this author gave before, and that another author has replaced. Otherwise it counts as a duplicate"`
 	ID       string  `json:"id,omitempty" maxLength:"128" doc:"An idempotency key: a delayed retry then undoes no newer label"`
+
+	Exported []string `json:"exported,omitempty" maxItems:"10000" doc:"The examples that were handed out for labelling. Their files outlive their dataset version, so that late answers count"`
+	AsTasks  bool     `json:"as_tasks,omitempty" doc:"Whether a labelling tool has received the exported examples as tasks"`
 }
 
 // LabelsRecorded is the result of [Labels].
@@ -130,4 +135,16 @@ func (c *Client) LabelRequests(ctx context.Context, space string, open bool) ([]
 func (c *Client) RecordLabels(ctx context.Context, space string, l Labels) (LabelsRecorded, error) {
 	l.ID = cmp.Or(l.ID, rand.Text())
 	return postJSON[LabelsRecorded](ctx, c, v1Path("spaces", space, "labels"), l)
+}
+
+// RecordExport tells the server that examples of a space's label requests were handed out for labelling.
+func (c *Client) RecordExport(ctx context.Context, space, author string, examples []string, asTasks bool) error {
+	const maxExamples = 2000 // a name has up to 1 KiB, and a body up to 4 MiB
+	for batch := range slices.Chunk(examples, maxExamples) {
+		export := Labels{Labels: []Label{}, Author: author, Exported: batch, AsTasks: asTasks}
+		if _, err := c.RecordLabels(ctx, space, export); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -160,7 +160,13 @@ func (r *nightRun) askForLabels(ctx context.Context) error {
 			files[item.Example] = filepath.Join(folder.Dir, image.File)
 		}
 	}
-	return r.sorting().Offer(files, classes)
+	if err := r.sorting().Offer(files, classes); err != nil {
+		return err
+	}
+	if err := r.client.RecordExport(ctx, r.name, "a night", lists.SortedKeys(files), false /* asTasks */); err != nil {
+		r.Warnf("The photographs in to-label may expire before they are sorted: %v.", err)
+	}
+	return nil
 }
 
 // offeredClasses returns the possible answers. The evaluation data may lack a rare class that the model is trained on.

@@ -31,6 +31,7 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 	root.text("owner", &s.Owner)
 	choose(root, "approve", "an approval mode", &s.Approve, loop.ApproveRequired)
 	choose(root, "visibility", "a visibility", &s.Visibility, "public", "private")
+	// This key has no effect. Stored documents have it, and are parsed again for a rollback or a retarget.
 	choose(root, "store_answers", "a way of storing answers", &s.StoreAnswers, space.AnswersOnce)
 	for i, n := range root.required().boundedList("factors", loop.MaxFactors) {
 		s.Factors = append(s.Factors, d.readFactor(&s, n, indexPath("factors", i)))

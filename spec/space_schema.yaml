@@ -51,11 +51,6 @@ properties:
     maxItems: 64
     items:
       $ref: '#/$defs/protected'
-  store_answers:
-    description: >-
-      With once, the versions of a dataset of answers share their samples, so that each answer has one row in the table
-      samples. Without this key, each version has a row for every answer so far.
-    enum: [once]
   failure_limits:
     description: Failure rates on real examples above which Hone raises an alert.
     type: array

@@ -22,6 +22,9 @@ func Answers(dataset string, random bool) string {
 	return dataset + ".answers"
 }
 
+// Awaited returns the name of the dataset that keeps the examples which were out for labelling when their version expired.
+func Awaited(dataset string) string { return dataset + ".awaited" }
+
 // IsAnswers reports whether a name has the form of those that [Answers] returns.
 func IsAnswers(name string) bool {
 	return strings.HasSuffix(name, Answers("", false)) || strings.HasSuffix(name, Answers("", true))

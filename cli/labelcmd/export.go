@@ -23,37 +23,26 @@ import (
 )
 
 // Export writes the examples of a request that have no label yet, in the format that the file's extension implies.
-func Export(c *cli.Context, request *api.LabelRequest, file string) error {
-	var names []string
-	for _, item := range request.Examples {
-		if item.At == "" { // At is the time of the label
-			names = append(names, item.Example)
-		}
+// It returns their names.
+func Export(c *cli.Context, request *api.LabelRequest, file string) (exported []string, _ error) {
+	if !hasExtension(file, ".json") && !hasExtension(file, ".csv") {
+		return nil, usage.Errorf("FILE must end in .csv, or in .json for Label Studio")
 	}
 
-	if !hasExtension(file, ".json") && !hasExtension(file, ".csv") {
-		return usage.Errorf("FILE must end in .csv, or in .json for Label Studio")
+	forStudio := hasExtension(file, ".json")
+	names, withTask := examplesToExport(request, forStudio && !c.Bool("again"))
+
+	// For Label Studio, an empty list replaces the previous tasks, which would otherwise be imported again.
+	if isQueued(request) && len(names) == 0 && !forStudio {
+		cmdutil.Notef(c, "No example of %s waits for a label, so nothing was written.", request.Name)
+		return nil, nil
 	}
 
 	var err error
-	list := c.String("once")
-	if list != "" {
-		if names, err = withoutExported(names, list); err != nil {
-			return err
-		}
-	}
-
-	// With --once, an empty list replaces the previous tasks, which would otherwise be imported again.
-	forStudio := hasExtension(file, ".json")
-	if isQueued(request) && len(names) == 0 && (list == "" || !forStudio) {
-		cmdutil.Notef(c, "No example of %s waits for a label, so nothing was written.", request.Name)
-		return nil
-	}
-
 	var files map[string]string
 	if isQueued(request) {
 		if files, err = saveFiles(c, names, file); err != nil {
-			return err
+			return nil, err
 		}
 	}
 
@@ -68,15 +57,18 @@ func Export(c *cli.Context, request *api.LabelRequest, file string) error {
 		err = WriteTable(results.Table("example,label", rows), file)
 	}
 
-	if err == nil && list != "" {
-		err = recordExported(names, list)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		classes := cmp.Or(humanize.List(request.Classes), "any class")
-		cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.",
-			cmdutil.CountNoun(len(names), "example"), classes, results.NoneOfThese)
+
+	classes := cmp.Or(humanize.List(request.Classes), "any class")
+	cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.",
+		cmdutil.CountNoun(len(names), "example"), classes, results.NoneOfThese)
+	if withTask > 0 {
+		cmdutil.Notef(c, "Left out %s that an earlier export has. If Label Studio lacks them, export with --again.",
+			cmdutil.CountNoun(withTask, "open example"))
 	}
-	return err
+	return names, nil
 }
 
 // exportFinished writes the labels of some requests.
@@ -118,9 +110,6 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths
 		return err
 	}
 
-	if c.String("once") == "" {
-		noteRepeatedTasks(c, names, existing)
-	}
 	isTIFF := func(name string) bool { return hasExtension(name, ".tif") || hasExtension(name, ".tiff") }
 	if !isQueued(request) && slices.ContainsFunc(names, isTIFF) {
 		cmdutil.Notef(c, "Most browsers do not show TIFF files. Hone converts the images of a queue: "+

@@ -36,23 +36,22 @@ func Command() *cli.Command {
 				ArgsUsage: "[REQUEST] FILE",
 				Description: `FILE ends in .csv, or in .json for Label Studio, whose configuration is written as .xml.
 A dataset's queue is exported newest first, with its examples' files in a folder beside FILE.
-For Label Studio, these are converted to what the web UI shows.
+For Label Studio, these are converted to what the web UI shows, and each example is exported only once.
 See docs/labelling.md.
 
 Examples:
    hone label export labels.csv
    hone label export --finished done.csv
-   hone label export tasks.json --tool rectangle --once exported.txt`,
+   hone label export tasks.json --tool rectangle`,
 				Flags: []cli.Flag{
 					flags.Bool("finished", "write the examples that have a label, of REQUEST or of all requests"),
 					flags.StringWithDefault("tool", "choices",
 						"Label Studio's `TOOL`: choices, rectangle, polygon or brush"),
 					flags.StringWithDefault("url-prefix", "/data/local-files/?d=",
 						"the `TEXT` before a name in an image's URL"),
-					flags.String("once",
-						"skip the examples that the file `LIST` names, and add the exported ones to it"),
+					flags.Bool("again", "also write the tasks of earlier exports, as for a lost file or a new project"),
 				},
-				Action: onRequest(Export, false /* expired */),
+				Action: onRequest(exportAndRecord, false /* expired */),
 			},
 			{
 				Name:      "import",

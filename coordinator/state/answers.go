@@ -47,6 +47,27 @@ func (s *State) Answers(dataset string, random bool) Answers {
 	return answers
 }
 
+// Awaited returns the examples of a version that are out for labelling, and whose files no other dataset has. They are
+// copied before the version expires, so that a late answer finds them. Their Label is zero.
+func (s *State) Awaited(dataset string, version int) Answers {
+	awaited := Answers{Name: queuename.Awaited(dataset), Space: s.QueueSpace(dataset)}
+	l := s.labelling[awaited.Space]
+	listed := map[int]bool{}
+	for _, r := range l.queuedFor(dataset) {
+		if r.Version != version {
+			continue
+		}
+		for _, position := range r.Examples {
+			e := &l.Examples[position]
+			if e.Exported && !e.Published && e.Current() == nil && !listed[position] {
+				listed[position] = true
+				awaited.Examples = append(awaited.Examples, Answered{Name: e.Name, Position: position})
+			}
+		}
+	}
+	return awaited
+}
+
 // Content returns the [Import.Content] of a version with these answers. It ignores the labels' authors and times.
 func (a *Answers) Content() loop.Digest {
 	hash := sha256.New()
@@ -65,6 +86,9 @@ func (s *State) ArePublished(a *Answers) bool {
 
 // answersOf returns the answers that a command claims to publish.
 func (s *State) answersOf(c *Import) Answers {
+	if c.AwaitedOf != 0 {
+		return s.Awaited(c.AnswersOf, c.AwaitedOf)
+	}
 	return s.Answers(c.AnswersOf, c.Domain == loop.Evaluation)
 }
 
@@ -99,10 +123,19 @@ func (s *State) checkPublishedExample(c *Delete, e *Example) *Refused {
 	}
 
 	example, _ := queuename.Parse(e.Name)
-	answers := queuename.Answers(example.Dataset, e.Random)
-	if c.Kind == DeleteRows && s.Has(DatasetKind, answers) {
-		return refused(Conflict, "where", "a matching example is also in the dataset %s, with its label", answers).
-			remedy("erase both with hone sample erase, or first delete that dataset")
+	var holders []string
+	if e.Current() != nil {
+		holders = append(holders, queuename.Answers(example.Dataset, e.Random))
+	}
+	if _, hasVersion := s.Dataset(example.Dataset, example.Version); e.Exported && !hasVersion {
+		holders = append(holders, queuename.Awaited(example.Dataset))
+	}
+
+	for _, holder := range holders {
+		if c.Kind == DeleteRows && s.Has(DatasetKind, holder) {
+			return refused(Conflict, "where", "a matching example is also in the dataset %s", holder).
+				remedy("erase both with hone sample erase, or first delete that dataset")
+		}
 	}
 	return nil
 }

@@ -576,6 +576,9 @@ type Import struct {
 	// Samples has only the others. Base is the version that Manifest and Addresses are deltas of, or 0.
 	Kept []Selected `cbor:"14,keyasint,omitempty"`
 	Base int        `cbor:"15,keyasint,omitempty"`
+	// AwaitedOf, with AnswersOf, is set if the samples are instead the awaited examples of that version: see
+	// [State.Awaited].
+	AwaitedOf int `cbor:"20,keyasint,omitempty"`
 }
 
 // Compact replaces consecutive parts of one kind and space, or a single part with void rows, by one part that holds

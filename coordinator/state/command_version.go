@@ -74,6 +74,11 @@ func (c *Command) operationVersion() int {
 	case c.PutExperiment != nil:
 		return c.PutExperiment.requiredVersion()
 
+	// Version 13.
+	case c.RecordLabels != nil && (len(c.RecordLabels.Exported) > 0 || c.RecordLabels.AsTasks),
+		c.Import != nil && c.Import.AwaitedOf != 0:
+		return ExportingExamples
+
 	// Version 12.
 	case c.RecordLabels != nil && c.RecordLabels.Restore:
 		return KeepingCorrections

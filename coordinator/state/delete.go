@@ -89,6 +89,12 @@ type UnjudgedUnit struct {
 	Open int       `cbor:"2,keyasint"`
 }
 
+// IsErasure reports whether the deletion removes single samples, rows or assets, as on a person's request. Its purge
+// spares no snapshot (C38).
+func (d *Deletion) IsErasure() bool {
+	return d.Kind == DeleteSamples || d.Kind == DeleteRows || d.Kind == DeleteAssets
+}
+
 // DeletedRows are rows of the part that the change Reference added. Outcomes and scores are listed by model version.
 type DeletedRows struct {
 	Reference uint64    `cbor:"1,keyasint"`

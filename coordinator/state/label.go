@@ -55,6 +55,9 @@ type RecordLabels struct {
 	StatedAuthor string `cbor:"6,keyasint,omitempty"`
 	// Restore extends Overrule to an answer of a queue that the author has given before, and another author has replaced.
 	Restore bool `cbor:"7,keyasint,omitempty"`
+	// Exported names examples that were handed out for labelling: with AsTasks, as the tasks of a labelling tool.
+	Exported []string `cbor:"8,keyasint,omitempty"`
+	AsTasks  bool     `cbor:"9,keyasint,omitempty"`
 }
 
 // ExampleAnswer is an answer for a named example.
@@ -65,7 +68,7 @@ type ExampleAnswer struct {
 
 // LabelsRecorded is the result of RecordLabels.
 type LabelsRecorded struct {
-	// Recorded counts the new labels. Duplicate is set if there are none, and keeps the command out of the audit log.
+	// Recorded counts the new labels. Duplicate is set if nothing has changed, and keeps the command out of the audit log.
 	Recorded  int
 	Duplicate bool
 }
@@ -133,8 +136,11 @@ type Example struct {
 	Labels []Label `cbor:"2,keyasint,omitempty"`
 	// Random is set if the first request that named the example had drawn it at random.
 	Random bool `cbor:"3,keyasint,omitempty"`
-	// Published is set once a dataset of answers has had the example.
+	// Published is set once a dataset of answers, or that of awaited examples, has had the example.
 	Published bool `cbor:"4,keyasint,omitempty"`
+	// Exported is set once the example has been handed out for labelling, and HasTask once a tool has a task for it.
+	Exported bool `cbor:"5,keyasint,omitempty"`
+	HasTask  bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Current returns the example's label, or nil.
@@ -338,14 +344,30 @@ func (s *State) recordLabels(c *RecordLabels) Event {
 		return *rejection
 	}
 
+	exported := labelling.noteExport(c)
+
 	s.beginWrite()
-	if recorded > 0 {
+	if recorded+exported > 0 {
 		s.labelling[c.Space] = labelling
 	}
 	if c.ID != "" {
 		s.keys.add(keyUse{key: key})
 	}
-	return LabelsRecorded{Recorded: recorded, Duplicate: recorded == 0}
+	return LabelsRecorded{Recorded: recorded, Duplicate: recorded+exported == 0}
+}
+
+// noteExport marks the command's exported examples in l, whose Examples are a copy, and returns how many have changed.
+// It ignores an unknown name, since the example may have been erased during the export.
+func (l *Labelling) noteExport(c *RecordLabels) (changed int) {
+	for _, position := range l.positions(c.Exported) {
+		e := &l.Examples[position]
+		if !e.Exported || (c.AsTasks && !e.HasTask) {
+			changed++
+		}
+		e.Exported = true
+		e.HasTask = e.HasTask || c.AsTasks
+	}
+	return changed
 }
 
 // record adds the command's new labels to l, which is a copy, and returns their number.

@@ -188,6 +188,9 @@ const (
 	// LimitingClasses adds FailureLimit.Label.
 	LimitingClasses = 12
 
+	// ExportingExamples adds RecordLabels.Exported and AsTasks, Import.AwaitedOf, and Example.Exported and HasTask.
+	ExportingExamples = 13
+
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 13
 )

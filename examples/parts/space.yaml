@@ -9,7 +9,6 @@
 name: parts
 description: A machine part on a bench, seen by a colour camera
 owner: vision
-# store_answers: once # the versions of a dataset of answers share their samples
 # approve: required   # changes by hone space retarget need a user's approval
 
 factors:

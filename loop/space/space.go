@@ -58,8 +58,8 @@ type Space struct {
 	// Visibility is "private" if only the owner's tokens and operators may see the space and its contents. Otherwise it
 	// is "public" or empty.
 	Visibility string `json:"visibility,omitempty"`
-	// StoreAnswers is [AnswersOnce] if the versions of a dataset of answers share their samples, and empty if each
-	// version has samples of its own.
+	// StoreAnswers has no effect, because the versions of a dataset of answers always share their samples. Stored
+	// spaces may have the value [AnswersOnce].
 	StoreAnswers string `json:"store_answers,omitempty"`
 	// Assets lists the assets that the factors draw from. It is nil without such factors, and until a server has
 	// frozen their queries.
@@ -69,7 +69,7 @@ type Space struct {
 // ApproveRequired is the value of Space.Approve that requires manual approval of new targets.
 const ApproveRequired = "required"
 
-// AnswersOnce is the value of Space.StoreAnswers with which a labelled example is stored once.
+// AnswersOnce is the only value of Space.StoreAnswers.
 const AnswersOnce = "once"
 
 // Factor is one dimension of a space.

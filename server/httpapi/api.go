@@ -209,10 +209,12 @@ func Register(routes huma.API, o Options) {
 // ExpireVersion deletes an imported version whose retention period has ended.
 func ExpireVersion(ctx context.Context, o Options, name state.DatasetName, now time.Time) error {
 	s := route.NewServer(o)
-	return deletions.Expire(ctx, s, name, now, func(ctx context.Context, dataset string) error {
-		_, err := labels.Publish(ctx, s, dataset)
+	publishAnswers := func() error {
+		_, err := labels.Publish(ctx, s, name.Name)
 		return err
-	})
+	}
+	keepAwaited := func() error { return labels.KeepAwaited(ctx, s, name) }
+	return deletions.Expire(ctx, s, name, now, publishAnswers, keepAwaited)
 }
 
 // ReplayDeletions repeats the deletions that the lake records and a restored state lacks. The node must lead.

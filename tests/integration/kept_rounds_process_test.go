@@ -17,7 +17,7 @@ import (
 // storedRounds collects the garbage, and returns the rounds whose training packs are still in the lake.
 func (n *nightlyLoop) storedRounds() string {
 	n.t.Helper()
-	n.expect("lake gc --replace-snapshots", 0)
+	n.expect("lake gc", 0)
 	table, err := n.client.SQL(n.ctx, "SELECT round, min(pack) FROM parts.samples WHERE split = 'train' GROUP BY 1 ORDER BY 1", n.look("c").Sequence)
 	noError(n.t, err)
 
@@ -32,7 +32,7 @@ func (n *nightlyLoop) storedRounds() string {
 
 func (c *crew) firstValue(query string) string {
 	c.t.Helper()
-	table, err := currentSQL(c.ctx, c.client, query)
+	table, err := c.client.SQL(c.ctx, query, 0)
 	if err != nil || len(table.Rows) == 0 {
 		c.t.Fatalf("%s: %v, %v", query, table.Rows, err)
 	}
@@ -109,7 +109,7 @@ func TestPhotographsSteerACampaignWhoseFirstRoundsHaveExpiredC50(t *testing.T) {
 		_, err := y.client.SealModel(y.ctx, "net", fmt.Sprint(number), 0)
 		noError(t, err)
 		latest = y.awaitNight(number + 1)
-		y.expect("lake gc --replace-snapshots", 0)
+		y.expect("lake gc", 0)
 	}
 
 	if d := latest.Decision; len(d.Photographs) != 1 || !slices.Equal(d.Photographs[0].Versions, []int{4}) {
@@ -118,7 +118,7 @@ func TestPhotographsSteerACampaignWhoseFirstRoundsHaveExpiredC50(t *testing.T) {
 	y.expect("report c --to -", 0, "the first round has expired")
 }
 
-// With store_answers: once, every version has the same examples and labels as without it.
+// The versions of a dataset of answers share their rows, and each has the labels of its time.
 func TestAnswersAreStoredOnceC40(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
@@ -167,14 +167,13 @@ func TestAnswersAreStoredOnceC40(t *testing.T) {
 
 	day()
 	day()
-	wantRows("6")
+	wantRows("4")
 
-	y.put([]byte("{name: yard, store_answers: once, factors: ["+yardFactors+"]}"), nil, nil)
 	day()
 	day()
 	label("frame-0@photographs@1", "b")
 	publish()
-	wantRows("11")
+	wantRows("9")
 	for version, want := range map[int]string{2: "4 a, 0 b", 4: "8 a, 0 b", 5: "7 a, 1 b"} {
 		wantClasses(version, want)
 	}
@@ -183,14 +182,14 @@ func TestAnswersAreStoredOnceC40(t *testing.T) {
 	for _, version := range []string{"1", "2", "3", "4"} {
 		y.expect("dataset delete photographs.answers@"+version+" --reason old --yes", 0)
 	}
-	y.expect("lake gc --replace-snapshots", 0)
+	y.expect("lake gc", 0)
 	wantRows("8")
 	wantClasses(5, "7 a, 1 b")
 
 	// An erasure finds a sample whose own version is gone.
 	y.expect("sample erase --space yard --where example='frame-1@photographs@3' --reason request --yes", 0)
 	day()
-	y.expect("lake gc --replace-snapshots", 0)
+	y.expect("lake gc", 0)
 	wantRows("9")
 	wantClasses(6, "8 a, 1 b")
 }

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
@@ -95,33 +94,6 @@ func TestOnlyANewTableOfCorrectedAnswersRestoresThemC40(t *testing.T) {
 		if got := overruled(t, file); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
-	}
-}
-
-func TestOnceExportsEachExampleOnce(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "tasks.json")
-	once := []string{"--once", filepath.Join(t.TempDir(), "exported.txt")}
-	for night, c := range []struct {
-		open  string
-		flags []string
-		want  string
-	}{
-		{"a b", once, "[{a} {b}]"},
-		{"b c", once, "[{c}]"},
-		{"b c", once, "[]"},
-		{"b c", nil, "[{b} {c}]"},
-	} {
-		_, err := exportedTasks(labelRequest([]string{"k"}, strings.Fields(c.open)...), file, c.flags...)
-
-		var tasks []struct{ Example string }
-		text, _ := os.ReadFile(file)
-		if json.Unmarshal(text, &tasks) != nil || err != nil || fmt.Sprint(tasks) != c.want {
-			t.Errorf("night %d: got %s, %v; want %s", night+1, text, err, c.want)
-		}
-	}
-
-	if notes, _ := exportedTasks(labelRequest([]string{"k"}, "c"), file); !strings.Contains(notes, "pass --once") {
-		t.Errorf("a repeated task gets the notes %q", notes)
 	}
 }
 

@@ -68,7 +68,10 @@ func exportedTasks(r *api.LabelRequest, file string, flags ...string) (string, e
 	app := &cli.App{
 		ErrWriter: &notes,
 		Flags:     labelcmd.Command().Command("export").Flags,
-		Action:    func(c *cli.Context) error { return labelcmd.Export(c, r, file) },
+		Action: func(c *cli.Context) error {
+			_, err := labelcmd.Export(c, r, file)
+			return err
+		},
 	}
 	err := app.Run(append([]string{"hone"}, flags...))
 	return notes.String(), err

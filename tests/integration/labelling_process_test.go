@@ -27,7 +27,7 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 	const request, labels = "/v1/spaces/lab/label-requests", "POST /v1/spaces/lab/labels"
 	expectSQL := func(query, want string) {
 		t.Helper()
-		table, err := currentSQL(g.ctx, g.client, query)
+		table, err := g.client.SQL(g.ctx, query, 0)
 		if got := fmt.Sprint(table.Rows); err != nil || got != want {
 			t.Errorf("%s\n%s, %v; want %s", query, got, err, want)
 		}
@@ -110,7 +110,7 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 	g.output(operator, append(deletion, "--reason", "four", "--yes")...)
 	remaining("[]")
 
-	g.output(operator, "lake", "gc", "--replace-snapshots")
+	g.output(operator, "lake", "gc")
 	noError(t, filepath.WalkDir(filepath.Join(g.data("server"), "lake"), func(path string, _ os.DirEntry, err error) error {
 		if content, _ := os.ReadFile(path); strings.Contains(string(unpacked(path, content)), "subject-") { // a directory has no content
 			t.Errorf("%s still has an erased name", path)

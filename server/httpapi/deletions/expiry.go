@@ -14,9 +14,10 @@ const expiryReason = "its retention period has ended"
 
 // Expire deletes a version whose retention period has ended. It publishes the answers of its label queue only if the
 // state has no other objection, so that a version which waits does not cause a version of answers for each new label.
+// keepAwaited copies the examples that are out for labelling.
 func Expire(
 	ctx context.Context, s *route.Server, name state.DatasetName, now time.Time,
-	publishAnswers func(context.Context, string) error,
+	publishAnswers, keepAwaited func() error,
 ) error {
 	c := &routes{Server: s}
 	request := &datasetRequest{Name: name.Name}
@@ -38,9 +39,12 @@ func Expire(
 		return *refusal
 	}
 	if refusal != nil {
-		if err := publishAnswers(ctx, name.Name); err != nil {
+		if err := publishAnswers(); err != nil {
 			return err
 		}
+	}
+	if err := keepAwaited(); err != nil {
+		return err
 	}
 
 	_, err := c.deleteVersions(ctx, request, now.UnixMicro())

@@ -14,13 +14,12 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
-	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
 // A version of a dataset of answers is an imported version with a sample for each labelled example (C40). An example's
 // files are copied once, with its label, into a new pack, so they outlive the example's own version. Later versions
-// refer to the same bytes, until the label changes. With store_answers: once, they also share the sample's name and row.
+// share the sample, until the label changes.
 
 // publishAttempts bounds how often a publication starts again because labels or datasets have changed meanwhile.
 const publishAttempts = 8
@@ -48,23 +47,30 @@ func (c *routes) publishAnswers(ctx context.Context, in *route.Named) (api.Answe
 
 // Publish brings both datasets of answers of a dataset's queue up to date, and names their versions. It is idempotent.
 func Publish(ctx context.Context, s *route.Server, dataset string) (out api.Answers, err error) {
-	out.Chosen, err = publishWithRetries(ctx, s, dataset, loop.Train)
+	out.Chosen, err = publishWithRetries(ctx, publication{Server: s, dataset: dataset, domain: loop.Train})
 	if err != nil {
 		return out, err
 	}
-	out.Random, err = publishWithRetries(ctx, s, dataset, loop.Evaluation)
+	out.Random, err = publishWithRetries(ctx, publication{Server: s, dataset: dataset, domain: loop.Evaluation})
 	return out, err
 }
 
-func publishWithRetries(ctx context.Context, s *route.Server, dataset string, domain loop.Domain) (string, error) {
+// KeepAwaited copies the examples of a version that are out for labelling, so that they outlive it. It is idempotent.
+func KeepAwaited(ctx context.Context, s *route.Server, version state.DatasetName) error {
+	_, err := publishWithRetries(ctx,
+		publication{Server: s, dataset: version.Name, domain: loop.Train, awaitedOf: version.Version})
+	return err
+}
+
+func publishWithRetries(ctx context.Context, p publication) (string, error) {
 	for range publishAttempts {
-		p := &publication{Server: s, dataset: dataset, domain: domain}
-		name, err := p.run(ctx)
+		attempt := p
+		name, err := attempt.run(ctx)
 		if !errors.Is(err, replica.ErrStale) {
 			return name, err
 		}
 	}
-	return "", fmt.Errorf("the answers for %s keep changing: %w", dataset, loop.ErrUnavailable)
+	return "", fmt.Errorf("the answers for %s keep changing: %w", p.dataset, loop.ErrUnavailable)
 }
 
 // publication is one attempt to publish a version of a dataset of answers.
@@ -73,6 +79,8 @@ type publication struct {
 	// dataset is the one whose examples were labelled. domain is Train for the chosen ones, and otherwise Evaluation.
 	dataset string
 	domain  loop.Domain
+	// awaitedOf, if set, selects the awaited examples of that version of dataset instead of the answers.
+	awaitedOf int
 
 	// These fields are read from one state. Every deletion closes the epoch, so the state rejects a version that was
 	// built from samples which have been deleted since.
@@ -82,6 +90,7 @@ type publication struct {
 	lastNumber int
 	storesOnce bool
 	originals  map[int]state.DatasetVersion // the versions of dataset, by number
+	awaited    []state.DatasetVersion       // those of its awaited examples
 
 	// space describes the scenarios of all samples that were read, and origin is that of their versions.
 	space  *loop.Space
@@ -93,6 +102,8 @@ type storedSample struct {
 	loop.ImportedSample
 	name    loop.Name
 	address loop.Address
+	// isAnswered is set for a sample of a dataset of answers, which has a label among its files.
+	isAnswered bool
 }
 
 // run returns NAME@VERSION, or "" if there are no answers.
@@ -101,11 +112,14 @@ func (p *publication) run(ctx context.Context) (string, error) {
 	p.View(ctx, func(s *state.State) {
 		p.epoch = s.Epoch()
 		p.answers = s.Answers(p.dataset, p.domain == loop.Evaluation)
+		if p.awaitedOf != 0 {
+			p.answers = s.Awaited(p.dataset, p.awaitedOf)
+		}
 		p.previous, _ = s.Dataset(p.answers.Name, 0)
 		p.lastNumber = s.LastVersion(p.answers.Name)
 		isPublished = s.ArePublished(&p.answers)
-		latest, exists := s.Space(p.answers.Space, 0)
-		p.storesOnce = exists && latest.Space.StoreAnswers == space.AnswersOnce
+		p.storesOnce = s.Version() >= state.SharingAnswers
+		p.awaited = s.DatasetVersions(queuename.Awaited(p.dataset))
 
 		p.originals = map[int]state.DatasetVersion{}
 		for _, v := range s.DatasetVersions(p.dataset) {
@@ -135,6 +149,7 @@ func (p *publication) run(ctx context.Context) (string, error) {
 		Origin:         p.origin,
 		Content:        p.answers.Content(),
 		AnswersOf:      p.dataset,
+		AwaitedOf:      p.awaitedOf,
 	}
 	version, err := p.Coordinator.ImportPacked(ctx, command, p.epoch, p.space, rows)
 	return humanize.Versioned(p.answers.Name, version), err
@@ -157,7 +172,7 @@ func (p *publication) buildRows(ctx context.Context) ([]loop.SampleRow, error) {
 		}
 
 		// The previous version has the labels that were current when it was published.
-		isUnchanged := source.Example == example.Name && example.Label.At < p.previous.At
+		isUnchanged := source.isAnswered && example.Label.At < p.previous.At
 		if isUnchanged && p.storesOnce && !p.previous.IsWithdrawn(source.name) {
 			shared = append(shared, loop.SampleRow{Name: source.name, Digest: source.Digest, Address: source.address})
 			continue
@@ -205,17 +220,17 @@ func (p *publication) readWithAnswer(ctx context.Context, a loop.Address, answer
 		return nil, err
 	}
 	_, members, _, err := loop.ReadSample(entries, loop.MaxSampleBytes)
-	if err != nil {
-		return nil, err
+	if err != nil || p.awaitedOf != 0 { // an awaited example has no answer yet
+		return members, err
 	}
 	return withAnswer(members, answer)
 }
 
 // findSources returns a sample for each labelled example, by its queued name: that of the previous version of the
-// answers, or else the original.
+// answers, or else the original, or else the copy that was kept while the label was awaited.
 func (p *publication) findSources(ctx context.Context) (map[string]storedSample, error) {
 	sources := map[string]storedSample{}
-	if p.previous.Import != nil && p.previous.Import.AnswersOf == p.dataset {
+	if p.previous.Import != nil && p.previous.Import.AnswersOf == p.dataset && p.awaitedOf == 0 {
 		var err error
 		sources, err = p.readVersion(ctx, &p.previous)
 		if err != nil {
@@ -224,12 +239,15 @@ func (p *publication) findSources(ctx context.Context) (map[string]storedSample,
 	}
 
 	missing := map[int][]queuename.Example{} // by version
+	late := map[string]bool{}
 	for _, answered := range p.answers.Examples {
 		example, _ := queuename.Parse(answered.Name)
 		_, hasSource := sources[answered.Name]
 		_, hasOriginal := p.originals[example.Version]
 		if !hasSource && hasOriginal {
 			missing[example.Version] = append(missing[example.Version], example)
+		} else if !hasSource {
+			late[answered.Name] = true
 		}
 	}
 
@@ -245,7 +263,27 @@ func (p *publication) findSources(ctx context.Context) (map[string]storedSample,
 			}
 		}
 	}
-	return sources, nil
+	return sources, p.findAwaited(ctx, late, sources)
+}
+
+// findAwaited adds the kept copies of some examples to sources, and removes their names from the set.
+func (p *publication) findAwaited(ctx context.Context, names map[string]bool, sources map[string]storedSample) error {
+	for _, version := range slices.Backward(p.awaited) {
+		if len(names) == 0 || version.Import == nil || version.Import.AnswersOf != p.dataset {
+			return nil
+		}
+		kept, err := p.readVersion(ctx, &version)
+		if err != nil {
+			return err
+		}
+		for name, sample := range kept {
+			if names[name] {
+				sources[name] = sample
+				delete(names, name)
+			}
+		}
+	}
+	return nil
 }
 
 // readVersion returns the samples of an imported version by their examples' names.
@@ -284,7 +322,7 @@ func (p *publication) readVersion(ctx context.Context, v *state.DatasetVersion) 
 			name := nameIn(v, &sample)
 			address := addressOf[name]
 			address.Key = s.Forwarded(address.Key)
-			byName[sample.Example] = storedSample{sample, name, address}
+			byName[sample.Example] = storedSample{sample, name, address, queuename.IsAnswers(v.Name) && v.Import.AnswersOf != ""}
 		}
 	})
 	return byName, nil

@@ -119,7 +119,7 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 	out.Classes = listed.Classes
 	for _, position := range listed.Examples {
 		example := &labelling.Examples[position]
-		item := api.LabelledItem{Label: api.Label{Example: example.Name}, Random: example.Random}
+		item := api.LabelledItem{Label: api.Label{Example: example.Name}, Random: example.Random, HasTask: example.HasTask}
 		if label := example.Current(); label != nil {
 			item.Label = labelOf(example.Name, label.Answer)
 			item.Author = label.Author
@@ -215,11 +215,17 @@ func (in *recordRequest) Resolve(huma.Context) []error {
 }
 
 func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsRecorded, _ error) {
+	if len(in.Body.Labels)+len(in.Body.Exported) == 0 {
+		return out, invalid.Errorf("labels", "there is no label, and no exported example")
+	}
+
 	command := &state.RecordLabels{
 		Space:    in.Name,
 		Author:   in.Body.Author,
 		Overrule: in.Body.Overrule,
 		ID:       in.Body.ID,
+		Exported: in.Body.Exported,
+		AsTasks:  in.Body.AsTasks,
 	}
 	c.View(ctx, func(s *state.State) {
 		if in.statedAuthor != command.Author && s.Version() >= state.ProtectingLabels {
