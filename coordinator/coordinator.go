@@ -31,8 +31,9 @@ type Gates interface {
 		epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error)
 	// Members lists all gates, each with the members (files of a sample) without which it rejects a sample.
 	Members() map[string][]string
-	// Import rehashes and packs staged samples that Hone did not generate.
-	Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop.Judged, error)
+	// Import rehashes and packs staged samples that Hone did not generate. It leaves out the omitted indices, and numbers
+	// the other samples from first.
+	Import(ctx context.Context, epoch uint64, d loop.Delivery, omitted map[uint64]bool, first uint64) (loop.Judged, error)
 }
 
 // PartWriter writes the objects that must be durable before they are proposed (C17). Package lake implements it.
@@ -110,8 +111,10 @@ type Options struct {
 	// may be nil, and needs Snapshots.
 	Marks Marks
 	// Snapshots may be nil: then Maintenance takes no snapshots.
-	Snapshots   Snapshots
-	Maintenance Maintenance
+	Snapshots Snapshots
+	// SavedSnapshots has the copies of downloaded snapshots. It may be nil: then the lake keeps nothing for them.
+	SavedSnapshots Snapshots
+	Maintenance    Maintenance
 	// OnMaintenance, if set, is called after garbage collection and after a snapshot.
 	OnMaintenance func()
 	// Misses, if set, returns the number of reads that have not found their pack. A change hastens the lake's check.

@@ -33,30 +33,38 @@ const (
 	importPartRows = 65_536
 )
 
+// ImportResult is the version that has an import's samples.
+type ImportResult struct {
+	Version state.DatasetVersion
+	// Created is false if the version existed. Warning names the erased examples that were left out.
+	Created bool
+	Warning string
+}
+
 // Import atomically creates a dataset version from staged samples. It is idempotent: packs are content-addressed, and
-// one log entry commits everything. It returns the version, and whether this request created it.
+// one log entry commits everything.
 //
 // The client has uploaded the samples beforehand, in units, as if it were a worker named api.ImportWorker. Each unit
 // has the samples' bytes, and a file rows.ndjson that describes them.
 func (c *Coordinator) Import(
-	ctx context.Context, name string, body *api.Import, progress operations.ProgressFunc,
-) (out state.DatasetVersion, created bool, err error) {
+	ctx context.Context, name string, body *api.Import, loadErased ErasedExamples, progress operations.ProgressFunc,
+) (out ImportResult, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
-		return out, false, err
+		return out, err
 	}
 	if err := t.checkDatasetName(name); err != nil {
-		return out, false, err
+		return out, err
 	}
 
 	domain, ok := loop.ParseDomain(body.Split)
 	if !ok || domain == loop.Probe {
-		return out, false, invalid.Errorf("split", "%q; train and evaluation are allowed", body.Split)
+		return out, invalid.Errorf("split", "%q; train and evaluation are allowed", body.Split)
 	}
 
 	lifetime, err := period.Parse("expires_in", body.ExpiresIn)
 	if err != nil {
-		return out, false, err
+		return out, err
 	}
 
 	// Imports run one at a time, to bound their memory.
@@ -64,21 +72,22 @@ func (c *Coordinator) Import(
 	case c.importSlot <- struct{}{}:
 		defer func() { <-c.importSlot }()
 	case <-ctx.Done():
-		return out, false, ctx.Err()
+		return out, ctx.Err()
 	}
 
 	job := &importJob{
-		t:        t,
-		name:     name,
-		domain:   domain,
-		body:     body,
-		lifetime: lifetime,
-		progress: progress,
+		t:          t,
+		name:       name,
+		domain:     domain,
+		body:       body,
+		lifetime:   lifetime,
+		loadErased: loadErased,
+		progress:   progress,
 	}
 
 	const maxRetries = 3
 	for retries := 0; ; retries++ {
-		out, created, err = job.run(ctx)
+		out.Version, out.Created, err = job.run(ctx)
 		// ErrStale means a concurrent import or a new lake epoch.
 		if !errors.Is(err, replica.ErrStale) || retries == maxRetries {
 			break
@@ -97,7 +106,8 @@ func (c *Coordinator) Import(
 	if isFinal && !willRetry {
 		job.sweep(ctx)
 	}
-	return out, created, err
+	out.Warning = job.warning()
+	return out, err
 }
 
 // Imported resolves an evaluation set, NAME@VERSION, to a version of an imported dataset. The version must be a
@@ -230,6 +240,11 @@ type importJob struct {
 	progress    operations.ProgressFunc
 	unitMissing bool // a unit is not staged as the request describes it
 
+	loadErased ErasedExamples
+	// omitted has the positions of the erased examples in the request, and erasedNames their names.
+	omitted     map[uint64]bool
+	erasedNames []string
+
 	fieldErrors    []api.Mistake
 	unlistedErrors int // field errors beyond the listed ones
 }
@@ -273,6 +288,12 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 		return out, false, err
 	}
 
+	// A later erasure closes this epoch, so the command is then stale, and the next attempt sees the erasure.
+	epoch := i.t.node.Epoch()
+	if err := i.findErased(ctx); err != nil {
+		return out, false, err
+	}
+
 	command := state.Import{
 		Name:           i.name,
 		ExpectedLatest: lastNumber,
@@ -283,7 +304,7 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 		Protected:      i.body.Protected,
 		Lifetime:       i.lifetime.Microseconds(),
 	}
-	if err := i.pack(ctx, int64(samples), &command); err != nil {
+	if err := i.pack(ctx, epoch, int64(samples)-int64(len(i.omitted)), &command); err != nil {
 		return out, false, err
 	}
 
@@ -309,10 +330,9 @@ func (i *importJob) contentDigest() (loop.Digest, error) {
 }
 
 // pack packs the staged bytes, writes their rows as parts, and writes the manifest.
-func (i *importJob) pack(ctx context.Context, samples int64, command *state.Import) error {
+func (i *importJob) pack(ctx context.Context, epoch uint64, samples int64, command *state.Import) error {
 	var iterErr error
 	var rows []loop.SampleRow
-	epoch := i.t.node.Epoch()
 
 	// flush writes the collected rows as a part.
 	flush := func() error {
@@ -333,16 +353,17 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 	// WriteManifest drives the work: as it pulls rows, each unit is packed, and full parts are written. An iterator
 	// cannot return an error, so iterErr carries it.
 	manifestRows := func(yield func(loop.ManifestRow, loop.Address) bool) {
-		first := uint64(0)
-		for n := range i.body.Units {
-			unitRows, err := i.packUnit(ctx, epoch, n, first, command)
+		var first, packed uint64
+		for n, unit := range i.body.Units {
+			unitRows, err := i.packUnit(ctx, epoch, n, first, packed, command)
 			if err != nil {
 				iterErr = err
 				return
 			}
 
-			first += uint64(len(unitRows))
-			i.progress(int64(first), samples)
+			first += uint64(unit.Samples)
+			packed += uint64(len(unitRows))
+			i.progress(int64(packed), samples)
 			for j := range unitRows {
 				row := &unitRows[j]
 				listed := loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: i.domain.String()}
@@ -371,10 +392,10 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 	return nil
 }
 
-// packUnit packs the n-th unit, whose first sample has the index first. It adds the packs to the command, and returns
-// the unit's rows.
+// packUnit packs the n-th unit, whose first sample has the position first in the request. packed counts the samples
+// that the version has so far. It adds the packs to the command, and returns the rows of the samples that are not omitted.
 func (i *importJob) packUnit(
-	ctx context.Context, epoch uint64, n int, first uint64, command *state.Import,
+	ctx context.Context, epoch uint64, n int, first, packed uint64, command *state.Import,
 ) ([]loop.SampleRow, error) {
 	importRows, err := i.readRows(ctx, n, first)
 	if err != nil {
@@ -399,7 +420,7 @@ func (i *importJob) packUnit(
 		offset += importRows[j].Bytes
 	}
 
-	judged, err := i.t.options.Gates.Import(ctx, epoch, d)
+	judged, err := i.t.options.Gates.Import(ctx, epoch, d, i.omitted, packed)
 	if errors.Is(err, loop.ErrStagingGone) {
 		return nil, i.unitMissingError(d.Unit.ID())
 	}
@@ -412,13 +433,19 @@ func (i *importJob) packUnit(
 	}
 
 	// Add what only the request knows. An import's version number takes the place of the round.
+	var keptRows []api.ImportRow
+	for j, row := range importRows {
+		if !i.omitted[first+uint64(j)] {
+			keptRows = append(keptRows, row)
+		}
+	}
 	for j := range judged.Samples {
 		row := &judged.Samples[j]
 		row.Name.Round = command.ExpectedLatest + 1
-		row.Example = importRows[j].Example
+		row.Example = keptRows[j].Example
 		row.Origin = command.Origin
-		row.Scenario, _ = api.ReadScenario(i.space, importRows[j].Scenario) // already validated
-		row.Values = i.values(importRows[j].Scenario)
+		row.Scenario, _ = api.ReadScenario(i.space, keptRows[j].Scenario) // already validated
+		row.Values = i.values(keptRows[j].Scenario)
 	}
 	return judged.Samples, nil
 }

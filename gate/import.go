@@ -10,11 +10,14 @@ import (
 )
 
 // Import rehashes and packs staged samples that Hone did not generate, without running any gate. The result is like
-// Judge's, but its rows have only names, digests and addresses.
-func (s *Stage) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop.Judged, error) {
+// Judge's, but its rows have only names, digests and addresses. It leaves out the omitted indices, and numbers the
+// other samples from first.
+func (s *Stage) Import(
+	ctx context.Context, epoch uint64, d loop.Delivery, omitted map[uint64]bool, first uint64,
+) (loop.Judged, error) {
 	judged := []loop.Judged{{Delivery: d}}
 	p := s.newPacker(epoch, judged)
-	err := s.importSamples(ctx, p)
+	err := s.importSamples(ctx, p, omitted, first)
 	if err != nil {
 		fail(&judged[0], err) // so that flush only frees the memory
 	}
@@ -27,7 +30,7 @@ func (s *Stage) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop
 }
 
 // importSamples verifies the samples of the packer's only delivery, creates their rows, and adds them.
-func (s *Stage) importSamples(ctx context.Context, p *packer) error {
+func (s *Stage) importSamples(ctx context.Context, p *packer, omitted map[uint64]bool, first uint64) error {
 	j := &p.judged[0]
 	d := &j.Delivery
 	if err := d.Validate(); err != nil {
@@ -49,15 +52,31 @@ func (s *Stage) importSamples(ctx context.Context, p *packer) error {
 		if err != nil {
 			return err
 		}
+		if omitted[d.Samples[i].Index] {
+			held.release()
+			continue
+		}
+
+		// A sample's entries are named after its index. Their size does not depend on it.
+		name := d.Unit.Name(i)
+		if index := first + uint64(len(j.Samples)); index != name.Index {
+			name.Index = index
+			renamed, _, err := loop.AppendSample(nil, name.Key(), members)
+			if err != nil {
+				held.release()
+				return err
+			}
+			held.bytes = renamed
+		}
 
 		j.Samples = append(j.Samples, loop.SampleRow{
 			Campaign: d.Unit.Campaign,
-			Name:     d.Unit.Name(i),
+			Name:     name,
 			Digest:   d.Samples[i].Digest,
 			Content:  loop.ContentDigest(members),
 			Weight:   1,
 		})
-		p.add(ctx, 0, i, held)
+		p.add(ctx, 0, len(j.Samples)-1, held)
 	}
 	return nil
 }

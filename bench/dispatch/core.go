@@ -201,7 +201,7 @@ func (acceptAll) CheckGates([]string) error { return nil }
 
 func (acceptAll) Members() map[string][]string { return nil }
 
-func (acceptAll) Import(context.Context, uint64, loop.Delivery) (loop.Judged, error) {
+func (acceptAll) Import(context.Context, uint64, loop.Delivery, map[uint64]bool, uint64) (loop.Judged, error) {
 	return loop.Judged{}, errNoView
 }
 

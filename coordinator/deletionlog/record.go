@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"time"
 
+	"hone/api/erasure"
 	"hone/coordinator/state"
 	"hone/internal/partrow"
 	"hone/loop"
@@ -105,4 +106,26 @@ func Put(ctx context.Context, store Store, r *Record) error {
 // Remove removes the files of a request that has deleted nothing.
 func Remove(ctx context.Context, store Store, id string) error {
 	return errors.Join(store.DeleteRecord(ctx, FingerprintsPath(id)), store.DeleteRecord(ctx, recordPath(id)))
+}
+
+// Fingerprints returns those of the imported examples that a deletion has erased, or nil if the lake has none.
+func Fingerprints(ctx context.Context, store Store, id string) ([]erasure.Fingerprint, error) {
+	return readOptional[[]erasure.Fingerprint](ctx, store, FingerprintsPath(id))
+}
+
+// Digests returns [Record].Digests of a deletion, or nil if the lake has no record.
+func Digests(ctx context.Context, store Store, id string) ([]loop.Digest, error) {
+	record, err := readOptional[Record](ctx, store, recordPath(id))
+	return record.Digests, err
+}
+
+func readOptional[T any](ctx context.Context, store Store, path string) (value T, _ error) {
+	content, err := store.Record(ctx, path)
+	if err == nil && content != nil {
+		err = json.Unmarshal(content, &value)
+	}
+	if err != nil {
+		return value, fmt.Errorf("read %s in the lake: %w", path, err)
+	}
+	return value, nil
 }

@@ -20,6 +20,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
+	"hone/media/imageconvert"
 	"hone/media/imagefile"
 )
 
@@ -407,7 +408,7 @@ func (m *mixer) chooseReading(members []loop.Member) []loop.Member {
 // convert gives an image the samples' file type.
 func (m *mixer) convert(image loop.Member) (loop.Member, error) {
 	wanted := filepath.Ext(m.record.File)
-	converted, err := labelled.Convert(image, wanted)
+	converted, err := imageconvert.Convert(image, wanted)
 	m.noteMissing([]string{"*" + filepath.Ext(converted.Ext)}, []string{"*" + wanted})
 	return converted, err
 }

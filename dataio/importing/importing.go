@@ -155,6 +155,9 @@ func (i *Import) Run(ctx context.Context, source *Source, progress Progress) (*R
 
 		imported, err := i.client.ImportDataset(ctx, i.name, i.request)
 		if err == nil {
+			if imported.Warning != "" {
+				notes = append(notes, imported.Warning)
+			}
 			return &Result{
 				Imported:  imported,
 				Bytes:     i.bytes,

@@ -20,6 +20,7 @@ import (
 	"hone/dataio/realdata"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/imageconvert"
 )
 
 // photograph returns a grey JPEG of 40 x 20 pixels, in three channels.
@@ -204,7 +205,7 @@ func TestAConvertedPhotographIsUprightAndHasEightBits(t *testing.T) {
 		"\x01\x12\x00\x03\x00\x00\x00\x01\x00\x06\x00\x00\x00\x00\x00\x00"
 	turned := slices.Insert([]byte(photograph(90)), 2, []byte(exif)...)
 
-	converted, err := Convert(loop.Member{Ext: "image.jpg", Bytes: turned}, ".png")
+	converted, err := imageconvert.Convert(loop.Member{Ext: "image.jpg", Bytes: turned}, ".png")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -160,7 +160,9 @@ func (g *Gates) judge(
 }
 
 // Import packs samples without running any gate.
-func (g *Gates) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop.Judged, error) {
+func (g *Gates) Import(
+	ctx context.Context, epoch uint64, d loop.Delivery, omitted map[uint64]bool, first uint64,
+) (loop.Judged, error) {
 	judged := loop.Judged{Delivery: d}
 	in, _, err := g.Lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
 	if err != nil {
@@ -182,9 +184,14 @@ func (g *Gates) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop
 			return judged, &loop.Error{Field: "digest", Problem: fmt.Sprintf("%v, %s", err, digest)}
 		}
 
+		if omitted[s.Index] {
+			continue
+		}
+		name := d.Unit.Name(i)
+		name.Index = first + uint64(len(judged.Samples))
 		judged.Samples = append(judged.Samples, loop.SampleRow{
 			Campaign: d.Unit.Campaign,
-			Name:     d.Unit.Name(i),
+			Name:     name,
 			Weight:   1,
 			Digest:   digest,
 			Address:  loop.Address{Key: object.Key, Offset: s.Offset, Length: s.Length},

@@ -11,6 +11,7 @@ import (
 
 // seesEverything lists the packages, files and functions of the server that may read the unfiltered state, and why.
 var seesEverything = map[string]string{
+	"server/httpapi/route/erased.go": "an erasure holds for every importer, who learns only that its own file was erased",
 	"server/httpapi/access":          "decides what a caller may see",
 	"server/httpapi/route/server.go": "checks single names, without the cost of a view",
 	"server/scopes.go":               "decides which spaces a caller's SQL has",

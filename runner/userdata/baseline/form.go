@@ -17,6 +17,7 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/callfiles"
+	"hone/media/imageconvert"
 	"hone/runner/project"
 )
 
@@ -212,7 +213,7 @@ func (f *form) convertImage(members []loop.Member) (err error) {
 
 	f.warn(fmt.Sprintf("Images of before are *%s, and Hone's *%s. They are converted, if that is PNG or JPEG.",
 		own, f.imageTypes[0]))
-	members[slices.Index(namesOf(members), image.Ext)], err = labelled.Convert(image, f.imageTypes[0])
+	members[slices.Index(namesOf(members), image.Ext)], err = imageconvert.Convert(image, f.imageTypes[0])
 	return err
 }
 

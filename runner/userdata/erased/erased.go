@@ -1,49 +1,38 @@
 // Package erased recognises, among a user's files, the examples that the server has erased, so that no run imports
-// them, trains on them or shows them again (C35). It compares bytes, so names and labels do not matter, and an edited
-// image is another example.
+// them, trains on them or shows them again (C35).
 package erased
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"image"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"hone/api"
-	"hone/api/erasure"
-	"hone/dataio/labelled"
+	"hone/dataio/erased"
 	"hone/dataio/recordfile"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
-	"hone/media/imagefile"
 	"hone/runner/project"
 )
 
-// cacheFile stores Set.derived between runs, because reducing a photograph takes up to a second.
+// cacheFile stores Set.Derived between runs.
 const cacheFile = project.StateDir + "/derived.json"
 
 // Set has the erased examples of a server.
 type Set struct {
-	// digests has those of the examples' main files or, for the erasures of releases up to 0.5, of whole samples.
-	digests map[loop.Digest]bool
-	// forms has the numbers of pixels of the erased images that have each [erasure.Fingerprint].Form.
-	forms       map[string][]int
+	*erased.Set
 	mayHaveRows bool
-	// derived has the digests of the reduced and converted copies of the user's images.
-	derived map[string]loop.Digest
 }
 
 // Load fetches the examples whose erasure the client may see.
 func Load(ctx context.Context, client *api.Client) (*Set, error) {
-	s := &Set{digests: map[loop.Digest]bool{}, forms: map[string][]int{}, derived: map[string]loop.Digest{}}
+	s := &Set{Set: erased.NewSet()}
 	fingerprints, err := client.ErasedFingerprints(ctx)
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // an earlier release lacks the route
 		return nil, err
@@ -52,13 +41,10 @@ func Load(ctx context.Context, client *api.Client) (*Set, error) {
 	hasFingerprints := map[int]bool{}
 	for _, f := range fingerprints {
 		hasFingerprints[f.Deletion] = true
-		s.digests[f.Digest] = true
+		s.Add(f)
 		s.mayHaveRows = s.mayHaveRows || f.Pixels == 0
-		if f.Form != "" {
-			s.forms[f.Form] = lists.AppendUnique(s.forms[f.Form], f.Pixels)
-		}
 	}
-	_ = new(project.Project).ReadState(cacheFile, &s.derived) // a damaged cache is computed again
+	_ = new(project.Project).ReadState(cacheFile, &s.Derived) // a damaged cache is computed again
 	return s, s.addFromManifests(ctx, client, hasFingerprints)
 }
 
@@ -82,68 +68,12 @@ func (s *Set) addFromManifests(ctx context.Context, client *api.Client, hasFinge
 				return err
 			}
 			if isErased[position] {
-				s.digests[row.Digest] = true
+				s.AddDigest(row.Digest)
 			}
 			position++
 		}
 	}
 	return nil
-}
-
-// Has reports whether an example is erased.
-func (s *Set) Has(members []loop.Member) bool {
-	if len(s.digests) == 0 || len(members) == 0 {
-		return false
-	}
-	if digest, err := loop.SampleDigest(members); err == nil && s.digests[digest] {
-		return true
-	}
-	if main, hasImage := annotation.MainImage(members); hasImage {
-		return s.hasImage(main)
-	}
-	return s.digests[erasure.OfLargest(members)]
-}
-
-// hasImage also compares the copies that Hone would store, if an erased one has their size.
-func (s *Set) hasImage(original loop.Member) bool {
-	digest := loop.Digest(sha256.Sum256(original.Bytes))
-	file, err := imagefile.Open(original.Bytes, imagefile.MaxPhotographPixels)
-	if err != nil || s.digests[digest] {
-		return s.digests[digest]
-	}
-
-	for form, pixels := range s.forms {
-		size := image.Pt(file.Width, file.Height)
-		if form == erasure.Reduced {
-			size = imagefile.ReducedSize(size)
-		}
-		if !slices.Contains(pixels, size.X*size.Y) {
-			continue
-		}
-
-		key := digest.String() + " " + form
-		if _, isCached := s.derived[key]; !isCached {
-			s.derived[key] = sha256.Sum256(derive(original, form).Bytes)
-		}
-		if s.digests[s.derived[key]] {
-			return true
-		}
-	}
-	return false
-}
-
-// derive returns an image in a form, or as it is if it cannot be decoded.
-func derive(original loop.Member, form string) (derived loop.Member) {
-	var err error
-	if form == erasure.Reduced {
-		derived, _, err = imagefile.Reduce(original.Bytes)
-	} else {
-		derived, err = labelled.Convert(original, form)
-	}
-	if err != nil {
-		return original
-	}
-	return derived
 }
 
 // find names a file if it is an erased example, or else those of its rows that are.
@@ -172,10 +102,10 @@ func Refuse(ctx context.Context, client *api.Client, option string, listFiles fu
 	defer activity.Begin("Looking for erased examples")()
 
 	s, err := Load(ctx, client)
-	if err != nil || len(s.digests) == 0 {
+	if err != nil || s.IsEmpty() {
 		return err
 	}
-	defer func() { _ = project.WriteState(cacheFile, s.derived) }() // there may be no project
+	defer func() { _ = project.WriteState(cacheFile, s.Derived) }() // there may be no project
 
 	var found []string
 	for _, path := range lists.SortedKeys(lists.Set(listFiles())) {

@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/license"
 	"hone/loop"
@@ -75,8 +76,12 @@ func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImpor
 		return out, err
 	}
 
+	epoch := c.Node.Epoch() // the commit fails if garbage collection or an erasure closes this epoch meanwhile (C18)
+	if err := c.refuseErased(ctx, assets); err != nil {
+		return out, err
+	}
+
 	var change loop.AssetImport
-	epoch := c.Node.Epoch() // the commit fails if garbage collection closes this epoch meanwhile (C18)
 	change.Pack, err = c.Assets.PutPack(ctx, epoch, int64(len(assets)), func(w io.Writer) error {
 		return pack(w, in, assets)
 	})
@@ -106,6 +111,26 @@ func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImpor
 		return out, err
 	}
 	return api.AssetsImported{Assets: len(assets), Sequence: event.(state.AssetsChanged).Sequence}, nil
+}
+
+// refuseErased returns a conflict that names the assets whose content is an erased example (C35).
+func (c *routes) refuseErased(ctx context.Context, assets []loop.StoredAsset) error {
+	gone, err := c.ErasedExamples(ctx)
+	if err != nil {
+		return err
+	}
+
+	var names []string
+	for i := range assets {
+		if gone.HasDigest(assets[i].Digest) {
+			names = append(names, assets[i].Name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return loop.Conflict("digest", "the server has erased the content of %s: remove %s from the import",
+		humanize.Count(len(names), "asset"), humanize.List(humanize.Abbreviate(names, 50)))
 }
 
 func malformed(format string, args ...any) error {

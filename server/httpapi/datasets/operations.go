@@ -242,8 +242,9 @@ func (c *routes) operationFor(
 	case publish == nil && importInto != nil && collect == nil:
 		return api.Operation{Kind: "import", Dataset: importInto.Name},
 			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-				v, created, err := c.Coordinator.Import(ctx, importInto.Name, &importInto.Import, progress)
-				return api.OperationResult{Imported: &api.Imported{Dataset: datasetResponse(&v), Created: created}}, err
+				out, err := c.Coordinator.Import(ctx, importInto.Name, &importInto.Import, c.ErasedExamples, progress)
+				imported := api.Imported{Dataset: datasetResponse(&out.Version), Created: out.Created, Warning: out.Warning}
+				return api.OperationResult{Imported: &imported}, err
 			}, nil
 	case publish == nil && importInto == nil && collect != nil:
 		return api.Operation{Kind: "collect"},

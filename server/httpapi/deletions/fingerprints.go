@@ -18,7 +18,7 @@ import (
 	"hone/media/imagefile"
 )
 
-// An imported example is still in its owner's folder after an erasure. Its fingerprint keeps a run from using it again.
+// An imported example is still in its owner's folder after an erasure. Its fingerprint keeps imports and runs from using it.
 
 // storeFingerprints precedes the command, so that no failover leaves an erasure without them.
 func (s *traceSearch) storeFingerprints(ctx context.Context) error {
@@ -77,11 +77,7 @@ func (c *routes) listFingerprints(ctx context.Context, _ *struct{}) (out erasure
 
 	out.Fingerprints = []erasure.Fingerprint{}
 	for _, d := range erasures {
-		var stored []erasure.Fingerprint
-		content, err := c.Objects.Record(ctx, deletionlog.FingerprintsPath(d.ID))
-		if err == nil && content != nil {
-			err = json.Unmarshal(content, &stored)
-		}
+		stored, err := deletionlog.Fingerprints(ctx, c.Objects, d.ID)
 		if err != nil {
 			return out, fmt.Errorf("read the fingerprints of deletion %d: %w", d.Number, err)
 		}
