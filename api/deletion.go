@@ -33,7 +33,7 @@ type DeleteCampaign struct {
 // DeleteRows is the body of POST /v1/outcomes/delete.
 type DeleteRows struct {
 	Space string `json:"space" example:"shapes"`
-	Table string `json:"table,omitempty" enum:"outcomes,scores,observations,labels,all" doc:"Default: outcomes. For labels, the only column is example; for all, the columns are example and group"`
+	Table string `json:"table,omitempty" enum:"outcomes,scores,observations,labels,all" doc:"Delete only from this table. For labels, the only column is example. Default: all, if the condition has only the columns example and group, and otherwise outcomes"`
 	Where string `json:"where" minLength:"1" example:"example = 'a17'" doc:"A SQL condition on the table's columns. It is not stored"`
 	Delete
 }

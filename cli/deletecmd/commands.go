@@ -12,7 +12,6 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/loop"
 	"hone/spec/usage"
 )
 
@@ -70,17 +69,16 @@ func OutcomesCommand() *cli.Command {
 		Flags: deletionFlags(
 			flags.String("space", "the `SPACE` of the rows"),
 			flags.String("where", "the SQL `CONDITION` on the table's columns; it is not stored"),
-			flags.StringWithDefault("table", string(loop.OutcomeParts),
-				"the `TABLE`: outcomes, scores, observations, labels, or all")),
+			flags.String("table", "delete only from this `TABLE`: outcomes, scores, observations or labels")),
 		Description: `Rows of sealed model versions can be deleted too. Rounds that learned from those versions stay, but
 their evidence is deleted, so they can no longer be recomputed. hone lake gc then removes the rows from
 the lake's files and from every node.
 
-To erase a person, use --table all with a condition on example or "group". It deletes the matching
-rows of every table, and the other rows and the labels of the same examples.
+A condition on only example and "group" erases a person: it deletes the matching rows of every
+table, and the other rows and the labels of the same examples. Any other condition selects outcomes.
 
 Example:
-   hone outcomes delete --space shapes --table all --where "example LIKE 'patient-17/%'" --reason "request 2041"`,
+   hone outcomes delete --space shapes --where "example LIKE 'patient-17/%'" --reason "request 2041"`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "space", "where"); err != nil {
 				return err
@@ -173,8 +171,8 @@ func ListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "deletions",
 		Usage: "list what was deleted or erased, and why",
-		Description: `PURGED says whether a garbage collection has completed since, and whether older snapshots in the
-lake still keep the data, which hone lake gc --replace-snapshots frees.
+		Description: `PURGED says whether a garbage collection has completed since, and whether the lake still keeps a
+deleted dataset or campaign for a file of hone cluster snapshot.
 
 Example:
    hone lake deletions`,

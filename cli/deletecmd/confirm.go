@@ -16,7 +16,7 @@ import (
 	"hone/spec/usage"
 )
 
-const purgeHint = "The bytes stay in the lake until garbage collection. To remove them now: hone lake gc --replace-snapshots"
+const purgeHint = "The bytes stay in the lake until garbage collection. To remove them now: hone lake gc"
 
 // deletionFlags returns a command's own flags, followed by those of every deletion.
 func deletionFlags(own ...cli.Flag) []cli.Flag {

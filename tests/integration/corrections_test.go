@@ -166,7 +166,7 @@ func TestDatedAndCorrectedResults(t *testing.T) {
 		c.push("x,good,good", monday+flags, corrected)
 		c.wantRows("SELECT DISTINCT observed_from::DATE::VARCHAR FROM line.observations ORDER BY 1", "[[2024-03-04] [2024-03-05]]")
 
-		c.command("", 0, "", "outcomes", "delete", "--space", "line", "--table", "all", "--where", `"group" = 'x'`,
+		c.command("", 0, "", "outcomes", "delete", "--space", "line", "--where", `"group" = 'x'`,
 			"--reason", "asked", "--yes")
 		c.wantCorrect("[]")
 		c.wantRows("FROM line.observations", "[]")

@@ -80,7 +80,7 @@ func deleteAndRestore(e erasing, lake, lakeFiles string, nodes ...string) {
 
 	// A compaction moves the rows, and drops those of the first deletion.
 	erase := func(args ...string) { e.try("", 0, "", append(args, "--reason", "request 7", "--yes")...) }
-	erase("outcomes", "delete", "--space", "people", "--table", "all", "--where", `"group" = 'person-of-first'`)
+	erase("outcomes", "delete", "--space", "people", "--where", `"group" = 'person-of-first'`)
 	for i := range 15 {
 		e.postClip(2+i, "person-of-second", "another")
 	}
@@ -88,7 +88,7 @@ func deleteAndRestore(e erasing, lake, lakeFiles string, nodes ...string) {
 		got := e.query("SELECT count(*) < 4 FROM parts WHERE kind = 'outcomes'")
 		return await.That(got == "true", got)
 	})
-	erase("outcomes", "delete", "--space", "people", "--table", "all", "--where", `"group" = 'person-of-second'`)
+	erase("outcomes", "delete", "--space", "people", "--where", `"group" = 'person-of-second'`)
 	erase("sample", "erase", digestOfMarker("field"))
 	e.load("later")
 	erase("sample", "erase", digestOfMarker("later"))

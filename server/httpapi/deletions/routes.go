@@ -52,8 +52,8 @@ func Register(to huma.API, s *route.Server) {
 	route.RegisterLong(to, s, c.deleteRows, result,
 		route.Post("/v1/outcomes/delete", "delete-outcomes",
 			"Delete outcomes, scores, observations or labels", tag, api.RoleOperator),
-		"Also deletes the evidence of the rounds that learned from the affected model versions. With the table all, it",
-		"deletes every row and label of the examples or groups that match.")
+		"Also deletes the evidence of the rounds that learned from the affected model versions. A condition on only",
+		"the columns example and group deletes every row and label of the examples or groups that match.")
 
 	route.RegisterLong(to, s, c.erase, result,
 		route.Post("/v1/samples/erase", "erase-samples",
@@ -389,7 +389,7 @@ type rowsRequest struct {
 
 func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion, error) {
 	request := &in.Body
-	table := cmp.Or(loop.PartKind(request.Table), loop.OutcomeParts)
+	table := loop.PartKind(request.Table)
 	return c.deleteTracked(ctx, &request.Delete, state.DeleteRows, request.Space, func(command *state.Delete) error {
 		if err := checkCondition(request.Where); err != nil {
 			return err
@@ -403,7 +403,7 @@ func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion,
 		}
 
 		rows := string(table)
-		if table == allTables {
+		if table == "" || table == allTables {
 			rows = "rows"
 		}
 		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted", rows, request.Space)

@@ -5,17 +5,62 @@ import (
 	"regexp"
 
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
 // The rows about one person are in several tables, and not all of them have the person's group as it was posted.
 
-// allTables is the value of api.DeleteRows.Table that selects everything about some examples or groups.
+// allTables selects everything about some examples or groups. Clients of 0.7 send it as api.DeleteRows.Table.
 const allTables = "all"
 
-var mentionsGroup = regexp.MustCompile(`(?i)\bgroup\b`)
+var (
+	mentionsGroup   = regexp.MustCompile(`(?i)\bgroup\b`)
+	mentionsSubject = regexp.MustCompile(`(?i)\b(group|example|sample)\b`)
+)
 
-// addMatches adds to a command what a user's condition selects in a table of a space.
+// namesSubject reports whether a condition needs the columns example or group, and no other. It then selects people
+// or their examples, whatever the table.
+func (c *routes) namesSubject(ctx context.Context, where string) (bool, error) {
+	bindsTo := func(columns string) (bool, error) {
+		_, err := selectRows[bool](ctx, c, queries.Text("bindsTo", columns, where))
+		if _, isInvalid := invalid.As(err); isInvalid {
+			return false, nil
+		}
+		return err == nil, err
+	}
+
+	fitsSubject, err := bindsTo(`'' AS example, '' AS "group"`)
+	if err != nil || !fitsSubject {
+		return false, err
+	}
+	isConstant, err := bindsTo("'' AS _nothing")
+	return !isConstant, err
+}
+
+// addByDefault adds what a condition selects if the request names no table.
+func (c *routes) addByDefault(ctx context.Context, command *state.Delete, space, schema, where string) error {
+	isSubject, err := c.namesSubject(ctx, where)
+	if err != nil {
+		return err
+	}
+	if isSubject {
+		return c.addSubject(ctx, command, space, schema, where)
+	}
+
+	if err := c.addRows(ctx, command, space, loop.OutcomeParts, where); err != nil || !mentionsSubject.MatchString(where) {
+		return err
+	}
+
+	// The condition narrows a person's outcomes, for example to one evaluation set. An observation goes with the last
+	// outcome from which it can be derived.
+	isDerived := queries.Text("observedFrom", schema, where)
+	isStillDerived := queries.Text("observedFrom", schema, queries.Text("notMatching", where))
+	return c.addRows(ctx, command, space, loop.ObservationParts,
+		"("+isDerived+") AND "+queries.Text("notMatching", isStillDerived))
+}
+
+// addMatches adds to a command what a user's condition selects in a table of a space. table may be "".
 func (c *routes) addMatches(
 	ctx context.Context, command *state.Delete, space string, table loop.PartKind, where string,
 ) error {
@@ -26,6 +71,9 @@ func (c *routes) addMatches(
 	schema, err := c.schemaOf(ctx, space)
 	if err != nil {
 		return err
+	}
+	if table == "" {
+		return c.addByDefault(ctx, command, space, schema, where)
 	}
 	if table == allTables {
 		return c.addSubject(ctx, command, space, schema, where)

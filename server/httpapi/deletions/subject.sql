@@ -1,6 +1,24 @@
 -- example: condition = "group" = 'subject-17'
 -- example: is_outcome = example = 'a17'
 
+-- name: bindsTo(columns, condition)
+-- No rows, but an error unless a condition is valid for a table that has only some columns.
+-- example: columns = '' AS example
+-- example: condition = example = 'a17'
+SELECT true AS binds
+FROM (SELECT {columns} LIMIT 0)
+WHERE (
+	{condition}
+)
+
+-- name: notMatching(condition)
+-- The condition that another one is false or NULL.
+-- within: FROM s.outcomes WHERE {}
+-- example: condition = correct
+(
+	{condition}
+) IS NOT true
+
 -- name: either(first, second)
 -- The condition that one of two conditions holds.
 -- within: FROM s.outcomes WHERE {}
