@@ -20,7 +20,7 @@ import (
 // serves the previous result, unless AtLeast requires a newer one.
 type Selection struct {
 	Where   []string `query:"where,explode" maxItems:"64" example:"light=low" doc:"Only this slice: FACTOR=LEVEL, once per factor. A level may be a range, FIRST..LAST"`
-	AtLeast uint64   `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be 40 seconds old, or older if its query takes over a second"`
+	AtLeast uint64   `query:"at_least" hidden:"true"`
 }
 
 // Where converts a slice, given as the level of each factor, to the form of [Selection].Where.
@@ -106,7 +106,7 @@ func (c *Client) PassRates(ctx context.Context, campaign string, s Selection) (P
 type CoverageOptions struct {
 	Rows    string `query:"rows" example:"light" doc:"The factor of the rows. Default: a factor of the most boosted slice"`
 	Columns string `query:"columns" example:"background" doc:"The factor of the columns"`
-	AtLeast uint64 `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be 40 seconds old, or older if its query takes over a second"`
+	AtLeast uint64 `query:"at_least" hidden:"true"`
 	Find    string `query:"find" maxLength:"200" doc:"Of a factor with more than twelve levels, list only those whose names contain this text, ignoring case. It is ignored for a factor without such a level"`
 	Page    int    `query:"page" minimum:"0" doc:"The page of levels, from 0. A factor with fewer pages stays at its last"`
 }

@@ -24,7 +24,7 @@ const (
 // omitted.
 type Posted struct {
 	Accepted    int64  `json:"accepted" doc:"Rows accepted; 0 for a duplicate"`
-	Sequence    uint64 `json:"sequence,omitempty" doc:"The sequence that added the rows. Pass it as at_least for a query to see them"`
+	Sequence    uint64 `json:"sequence,omitempty" doc:"The sequence that added the rows"`
 	DuplicateOf uint64 `json:"duplicate_of,omitempty" doc:"The sequence at which the same post was first accepted"`
 	Sealed      bool   `json:"sealed,omitempty" doc:"True if the model version was already sealed, and has all these results, so that nothing was added"`
 	Late        bool   `json:"late,omitempty" doc:"True if the rows are late results of a sealed version: dated, or of a further evaluation set. They count without another seal"`

@@ -12,7 +12,7 @@ import (
 // Query is the body of POST /v1/sql.
 type Query struct {
 	Query   string `json:"query" minLength:"1" maxLength:"1048576" example:"select light, avg(correct::int) from shapes.outcomes group by light"`
-	AtLeast uint64 `json:"at_least,omitempty" doc:"Wait until the result reflects this sequence"`
+	AtLeast uint64 `json:"at_least,omitempty" hidden:"true"` // it matters only to a stale read
 }
 
 // Table is a query result; every row has one value per column. Client decodes numbers as json.Number, so that no
@@ -24,8 +24,8 @@ type Table struct {
 	Truncated bool     `json:"truncated,omitempty" doc:"Whether the result was cut off at the server's row limit"`
 }
 
-// SQL runs a read-only query. If atLeast > 0, the result reflects all changes up to that sequence. Otherwise it may
-// miss the newest changes, usually those of the last second.
+// SQL runs a read-only query, which sees every acknowledged change. With [Client.Stale], it sees only the changes up to
+// the sequence atLeast for certain.
 func (c *Client) SQL(ctx context.Context, query string, atLeast uint64) (Table, error) {
 	return postJSON[Table](ctx, c, sqlPath, Query{Query: query, AtLeast: atLeast})
 }

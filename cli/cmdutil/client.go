@@ -92,8 +92,3 @@ const SequenceMeaning = "the number of a change on the server"
 
 // Sequence formats a sequence as the value of a field.
 func Sequence(sequence uint64) string { return Digits(sequence) + " (" + SequenceMeaning + ")" }
-
-// NoteSequence explains the sequence in a line of output. It writes to stderr, because scripts read that line.
-func NoteSequence(c *cli.Context, sequence uint64) {
-	Notef(c, "A sequence is %s. To query after this one: hone sql --at-least %d", SequenceMeaning, sequence)
-}

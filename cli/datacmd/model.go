@@ -60,7 +60,6 @@ Example:
 						sealed.ModelLine, sealed.Version, sealed.Rows, sealed.Sequence)
 					cmdutil.WriteOptional(w, "It was evaluated on only part of its evaluation set: %s\n",
 						sealed.Partial)
-					cmdutil.NoteSequence(c, sealed.Sequence)
 				})
 			}),
 		}, deletecmd.UnsealCommand(), modelCompareCommand(), {

@@ -180,7 +180,6 @@ func showPosted(c *cli.Context, posted api.Posted) error {
 			return
 		}
 		fmt.Fprintf(w, "%s accepted at sequence %d\n", cmdutil.CountNoun(posted.Accepted, "row"), posted.Sequence)
-		cmdutil.NoteSequence(c, posted.Sequence)
 	})
 }
 

@@ -2,7 +2,6 @@ package sqlcmd
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -27,11 +26,6 @@ func Command() *cli.Command {
 		Name:      "sql",
 		Usage:     "query outcomes and samples with SQL",
 		ArgsUsage: "[QUERY|-]",
-		Flags: []cli.Flag{&cli.Uint64Flag{
-			Name:        "at-least",
-			Usage:       "wait until the query sees this `SEQUENCE`, the number of a change that a post returns; 0 does not wait",
-			DefaultText: "the latest",
-		}},
 		Description: `Each space is a schema with tables such as outcomes and samples, which have one column per factor.
 Queries are read-only. judged has the outcomes that reports and forecasts use for each campaign:
 failed marks the failures, and age 0 is the newest model.
@@ -66,7 +60,7 @@ Example:
 
 			// The server encodes the streamed formats, so only copy its response.
 			if format := StreamFormats[c.String("output")]; format != "" {
-				rows, err := cmdutil.NewClient(c).SQLRows(c.Context, query, minSequence(c.Context, c), format)
+				rows, err := cmdutil.NewClient(c).SQLRows(c.Context, query, 0, format)
 				if err != nil {
 					return err
 				}
@@ -77,7 +71,7 @@ Example:
 				return nil
 			}
 
-			result, err := cmdutil.NewClient(c).SQL(c.Context, query, minSequence(c.Context, c))
+			result, err := cmdutil.NewClient(c).SQL(c.Context, query, 0)
 			if err != nil {
 				return err
 			}
@@ -104,18 +98,6 @@ Example:
 			return nil
 		},
 	}
-}
-
-// minSequence returns the sequence (a position in the server's log of changes) that a query must see: the one that the
-// user names, or else the latest, so that the query sees what was posted before it.
-func minSequence(ctx context.Context, c *cli.Context) uint64 {
-	if c.IsSet("at-least") {
-		return c.Uint64("at-least")
-	}
-	noRetry := *cmdutil.NewClient(c)
-	noRetry.Patience = 0
-	status, _ := noRetry.Status(ctx) // if the server fails, so does the query, with a better message
-	return status.Sequence
 }
 
 func writeResult(w io.Writer, t *api.Table) {

@@ -38,7 +38,7 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 		signal.Reset(os.Interrupt)
 		ctx, stop := signal.NotifyContext(c.Context, os.Interrupt)
 		defer stop()
-		t, err := client.SQL(ctx, query, minSequence(ctx, c))
+		t, err := client.SQL(ctx, query, 0)
 		if err != nil && ctx.Err() != nil {
 			err = context.Canceled
 		}

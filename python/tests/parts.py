@@ -20,6 +20,6 @@ def posted(server, line):
     """The metric of each row of a line, by version and evaluation set."""
     query = f"SELECT * FROM parts.outcomes WHERE model_line = '{line}'"
     found = {}
-    for row in server.client.sql(query, at_least=server.client.status()["sequence"]):
+    for row in server.client.sql(query):
         found.setdefault((row["model_version"], row["eval_set"]), {})[row["example"]] = round(row["map"], 4)
     return found

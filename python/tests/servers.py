@@ -39,13 +39,6 @@ def wait_until(read: Callable[[], Any], holds: Callable[[Any], Any]) -> None:
         time.sleep(0.05)
 
 
-class CurrentClient(hone.Client):
-    """A client whose queries see every change so far. By default, a query may miss those of the last second."""
-
-    def sql(self, query: str, *, at_least: int = 0) -> Any:
-        return super().sql(query, at_least=at_least or self.status()["sequence"])
-
-
 class Server:
     """A server with its data, which may be killed and started again on the same port."""
 
@@ -60,7 +53,7 @@ class Server:
         if sys.platform != "linux":
             self._reservation.close()
         self.url = f"http://127.0.0.1:{self.port}"
-        self.client = CurrentClient(self.url)
+        self.client = hone.Client(self.url)
         self._serving: subprocess.Popen[bytes] | None = None
         self._workers: list[subprocess.Popen[bytes]] = []
 

@@ -27,7 +27,6 @@ def test_status_campaign_and_sql(server: Server) -> None:
     assert client.campaign("made")["committed"] == 1200
     found = client.sql(
         "select split, count(*) as n from shapes.samples where campaign = 'made' group by all order by n",
-        at_least=client.status()["sequence"],
     )
     assert found == [{"split": "evaluation", "n": 100}, {"split": "train", "n": 1200}]
     assert client.prioritise("made", "high", reason="the demo")["priority"] == "high"
@@ -72,7 +71,6 @@ def test_what_deployment_shows(server: Server) -> None:
         client.observe("shapes", rows[:1], source="survey", start=day, end=day)
     found = client.sql(
         "select light, count, weight, new_values->>'light' as new from shapes.observations order by count desc",
-        at_least=client.status()["sequence"],
     )
     assert [tuple(row.values()) for row in found] == [("low", 800, 10, None), (None, 3, 10, "fog"), (None, 1, 10, None)]
     with pytest.raises(hone.HoneError, match="weather"):
@@ -83,7 +81,6 @@ def test_what_deployment_shows(server: Server) -> None:
     seen = client.sql(
         "select source, example, light, observed_from::date = '2025-01-05' as then from shapes.observations "
         "where source in ('camera', 'field') order by source",
-        at_least=client.status()["sequence"],
     )
     assert [tuple(row.values()) for row in seen] == [("camera", None, "low", True), ("field", "a", "day", False)]
 

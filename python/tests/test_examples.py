@@ -70,7 +70,6 @@ def test_the_loop_closes(served: Server) -> None:
     counts = client.sql(
         "select model_version as v, count(*) as n, count(distinct (eval_set, example)) as d, "
         "avg(correct::int) as accuracy from parts.outcomes group by all order by all",
-        at_least=client.status()["sequence"],
     )
     assert [(c["v"], c["n"], c["d"]) for c in counts] == [
         ("parts-first.1", 340, 340),  # the first chunk has no model to test
@@ -117,7 +116,6 @@ def test_equal_seeds_give_equal_bytes(served: Server) -> None:
         for row in served.client.sql(
             'select component, "index", seed from parts.samples '
             "where campaign = 'parts-first' and split = 'train' and round = 1",
-            at_least=served.client.status()["sequence"],
         )
     }
     for sample in list(data)[::10]:

@@ -87,7 +87,7 @@ def queue_items(site: Server) -> list[dict[str, Any]]:
 
 
 def copies_in_lake(site: Server, content: bytes) -> int:
-    site.hone("lake", "gc", "--replace-snapshots")
+    site.hone("lake", "gc")
     files = (site.directory / "data" / "lake").rglob("*")
     streams = (pyarrow.input_stream(file) for file in files if file.is_file())  # decompresses a .zst
     return sum(stream.read().count(content) for stream in streams)

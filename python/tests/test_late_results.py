@@ -17,7 +17,7 @@ def examples(count: int, *, correct: bool = True) -> list[dict[str, Any]]:
 
 
 def select(server: Server, query: str) -> list[tuple[Any, ...]]:
-    return [tuple(row.values()) for row in server.client.sql(query, at_least=server.client.status()["sequence"])]
+    return [tuple(row.values()) for row in server.client.sql(query)]
 
 
 def test_late_runs_count_each_example_once_and_leave_sealed_sets_closed(server: Server) -> None:

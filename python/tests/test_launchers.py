@@ -67,7 +67,7 @@ def correct(server: Server, line: str) -> int:
     """How many outcomes of a sealed model are correct."""
     assert server.client.sealed(f"{line}@1")
     query = f"select count(*) as n from shapes.outcomes where model_line = '{line}' and correct"
-    return int(server.client.sql(query, at_least=server.client.status()["sequence"])[0]["n"])
+    return int(server.client.sql(query)[0]["n"])
 
 
 @pytest.mark.large
@@ -90,6 +90,6 @@ def test_torchrun_twice_on_one_port(server: Server, tmp_path: Path) -> None:
     assert correct(server, "torchrun") == 40
 
     query = "select example, reward from shapes.outcomes where model_line = 'ranked'"
-    rows = server.client.sql(query, at_least=server.client.status()["sequence"])
+    rows = server.client.sql(query)
     assert len({row["example"] for row in rows}) == 40  # each round of 21 has one left over
     assert sorted(row["reward"] for row in rows) == [0] * 20 + [1] * 20

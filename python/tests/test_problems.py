@@ -49,7 +49,7 @@ class Campaign:
 
     def outcomes(self, columns: str) -> dict[str, tuple[Any, ...]]:
         query = f"select example, {columns} from shapes.outcomes where model_line = '{self.name}'"
-        rows = self.client.sql(query, at_least=self.client.status()["sequence"])
+        rows = self.client.sql(query)
         return {row["example"]: tuple(row.values())[1:] for row in rows}
 
 

@@ -39,7 +39,6 @@ def counted(server: Server, model: str) -> list[int]:
     found = server.client.sql(
         "select count(*) as n, count(distinct example) as d from shapes.outcomes "
         f"where model_line = '{line}' and model_version = '{version}'",
-        at_least=server.client.status()["sequence"],
     )
     return [found[0]["n"], found[0]["d"]]
 
@@ -79,7 +78,7 @@ def test_metrics_of_a_task(server: Server) -> None:
                 }
             )
     found = server.client.sql(
-        "select error, iou, correct from posed.outcomes order by error", at_least=server.client.status()["sequence"]
+        "select error, iou, correct from posed.outcomes order by error"
     )
     assert [list(outcome.values()) for outcome in found] == [
         [1.5, 0.5, True],
@@ -592,7 +591,6 @@ def test_a_table(server: Server) -> None:
     found = server.client.sql(
         "select light, correct, loss, count(*) as n from shapes.outcomes where model_line = 'table' group by all "
         "order by correct",
-        at_least=server.client.status()["sequence"],
     )
     assert [list(outcome.values()) for outcome in found] == [["low", False, 0.5, 15], [None, True, None, 15]]
 

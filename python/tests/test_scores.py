@@ -20,7 +20,7 @@ def made(server: Server) -> hone.Dataset:
 
 def stored(server: Server, line: str) -> list[float]:
     query = f"select score from shapes.scores where model_line = '{line}' order by score"
-    return [row["score"] for row in server.client.sql(query, at_least=server.client.status()["sequence"])]
+    return [row["score"] for row in server.client.sql(query)]
 
 
 def test_scores_alone_seal_a_version(server: Server) -> None:

@@ -198,7 +198,7 @@ def test_scores_keep_their_positions_across_chunks_and_posts(server: Server, mon
     with pytest.raises(hone.HoneError, match=r"1 of 1202 rows .* score 1103 of the run"):
         run.close()
     query = "select sum(score) as total from shapes.scores where model_line = 'chunked'"
-    total = server.client.sql(query, at_least=server.client.status()["sequence"])[0]["total"]
+    total = server.client.sql(query)[0]["total"]
     assert total == 0 + 1 + sum(range(1200)) - 1100
 
 

@@ -84,7 +84,6 @@ def test_a_table_is_posted(
         assert b'"accepted":4' in answer.read()
     rows = server.client.sql(
         f"select example, correct, loss, light from shapes.outcomes where model_version = '{model}' order by example",
-        at_least=server.client.status()["sequence"],
     )
     expected = zip(*(COLUMNS[name] for name in ("example", "correct", "loss", "light")))
     assert [tuple(row.values()) for row in rows] == [(str(example), *rest) for example, *rest in expected]

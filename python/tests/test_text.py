@@ -212,7 +212,7 @@ def test_a_missing_endpoint_is_named() -> None:
 def test_only_bad_answers_cost_attempts(served: Server) -> None:
     state = served.client.campaign("chats")
     assert (state["committed"], state["abandoned"]) == (12, 0)
-    rows = served.client.sql("select reason from support.verdicts", at_least=served.client.status()["sequence"])
+    rows = served.client.sql("select reason from support.verdicts")
     reasons = sorted(row["reason"].partition(" (")[0] for row in rows)
     assert reasons == ["the generator failed: Declined: the answer is cut off", *2 * ["the judge rated it 1"]]
 
@@ -240,7 +240,6 @@ def test_factors_have_the_names_of_built_in_columns(served: Server) -> None:
             run.log({"sample": sample, "correct": sample.scenario["task"] != "complaint"})
     rows = served.client.sql(
         "select task, task_2, count(*) as n, bool_and(correct) as ok from support.outcomes group by all",
-        at_least=served.client.status()["sequence"],
     )
     tasks = Counter(sample.scenario["task"] for sample in samples)
     assert {tuple(row.values()) for row in rows} == {(t, "answer", n, t != "complaint") for t, n in tasks.items()}
@@ -292,4 +291,4 @@ def test_an_exhausted_quota_pauses_the_campaign(served: Server, endpoint: Endpoi
     served.hone("campaign", "resume", name)
     served.client.wait_for_round(name, 1, timeout=120)
     query = f"select count(*) as n, max(attempt) as attempt from support.samples where campaign = '{name}'"
-    assert list(served.client.sql(query, at_least=served.client.status()["sequence"])) == [{"n": 12, "attempt": 0}]
+    assert list(served.client.sql(query)) == [{"n": 12, "attempt": 0}]

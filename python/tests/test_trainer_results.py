@@ -31,7 +31,7 @@ def bins(new_server):
 
 def class_metrics(server, line):
     query = f"SELECT * FROM bins.class_metrics WHERE model_line = '{line}'"
-    rows = server.client.sql(query, at_least=server.client.status()["sequence"])
+    rows = server.client.sql(query)
     return {(row["class"], row["metric"]): row["value"] for row in rows}
 
 

@@ -88,7 +88,7 @@ def test_grpo_steers_a_campaign_and_resumes(
 
     assert server.client.sealed("sums@2")
     query = "select example, reward, reward_spread from shapes.outcomes"
-    rows = server.client.sql(query, at_least=server.client.status()["sequence"])
+    rows = server.client.sql(query)
     assert len(rows) == len({row["example"] for row in rows}) == 48
 
     # The rollouts' rewards are 0, 1 and None, each plus 0.1 for brevity. Those of the evaluation are not reported.

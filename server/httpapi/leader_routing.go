@@ -16,12 +16,6 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// The query parameter that allows a stale read.
-const (
-	consistencyParam = "consistency"
-	staleConsistency = "stale"
-)
-
 // leaderTimeout is how long a request waits for a leader to be known. startTimeout is how long it waits for the
 // node to start.
 const (
@@ -87,8 +81,9 @@ func (router *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	if isRead(r) && r.URL.Query().Get(consistencyParam) == staleConsistency {
-		w.Header().Set("Hone-Consistency", staleConsistency)
+	r = route.WithConsistency(r)
+	if isRead(r) && route.IsStale(r.Context()) {
+		w.Header().Set("Hone-Consistency", "stale")
 		w.Header().Set("Hone-Sequence", strconv.FormatUint(router.node.Sequence(), 10))
 		router.next.ServeHTTP(w, r)
 		return

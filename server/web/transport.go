@@ -77,6 +77,7 @@ func (t *transport) serve(r *http.Request) (recorded *response, err error) {
 	defer r.Body.Close()
 
 	r.Header.Set("Via", via)
+	r.Header.Set("Cache-Control", "max-stale") // pages poll, and must not compute each summary again for every change
 	for _, name := range append(credentialHeaders, "X-Forwarded-For", "X-Forwarded-Proto") {
 		if values := t.visitor.Header[name]; values != nil {
 			r.Header[name] = values

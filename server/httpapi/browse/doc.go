@@ -5,8 +5,8 @@
 // # Caching
 //
 // Every SQL query starts a process, so clients share results through package resultcache: a result is computed again
-// only if the replicated state says that it may have changed. Each has its sequence, and at_least waits for a later
-// one.
+// only if the replicated state says that it may have changed. Only a request that allows it gets a result that lacks
+// the latest changes: see route.AcceptsCached.
 //
 // Thumbnails and previews are cached by digest, in bounded memory. Every request still looks the sample up, so the
 // cache never serves a sample that is gone.

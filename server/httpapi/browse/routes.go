@@ -199,6 +199,10 @@ func cachedResult[T any](
 	parameters []any,
 	compute func(context.Context) (T, error),
 ) (T, error) {
+	if !route.AcceptsCached(ctx) {
+		atLeast = revision.Sequence
+	}
+
 	var zero T
 	key := fmt.Sprintf("%T %q %d %d %d %#v",
 		zero, subject.Campaign.Name, subject.created, subject.epoch, subject.Space.Version, parameters)

@@ -43,7 +43,7 @@ var formatByName = map[string]string{
 
 type sqlRowsRequest struct {
 	Query   string `query:"q" minLength:"1" required:"true" example:"select * from shapes.outcomes"`
-	AtLeast uint64 `query:"at_least" doc:"Wait until the result reflects this sequence"`
+	AtLeast uint64 `query:"at_least" hidden:"true"`
 	Format  string `query:"format" enum:"csv,ndjson,arrow,parquet,json" doc:"The result format, for clients that cannot set the Accept header. Defaults to Accept, and then to CSV. JSON has the same shape as the POST response"`
 }
 

@@ -57,7 +57,7 @@ func (c *routes) checkSequence(ctx context.Context, sequence uint64) error {
 		WithRemedy("give one that a post or a commit has returned")
 }
 
-// query runs a client's SQL, once the view has reached the requested sequence.
+// query runs a client's SQL, once the view has every acknowledged change.
 func (c *routes) query(ctx context.Context, in *query) (api.Table, error) {
 	atLeast, err := c.minSequence(ctx, in.Body.AtLeast)
 	if err != nil {
@@ -70,6 +70,9 @@ func (c *routes) query(ctx context.Context, in *query) (api.Table, error) {
 func (c *routes) minSequence(ctx context.Context, atLeast uint64) (uint64, error) {
 	if err := c.checkSequence(ctx, atLeast); err != nil {
 		return 0, err
+	}
+	if !route.IsStale(ctx) { // a quorum has just confirmed that this node leads, so it has every acknowledged change
+		return c.Node.Sequence(), nil
 	}
 	if termStart, leads := c.Coordinator.LeadsSince(); leads {
 		atLeast = max(atLeast, termStart) // otherwise a view that is being rebuilt would return partial results

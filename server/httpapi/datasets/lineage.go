@@ -25,11 +25,7 @@ func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, er
 		return out, err
 	}
 
-	// The last argument is the sequence to wait for. Try without waiting first.
-	samples, err := c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, 0)
-	if err == nil && len(samples) == 0 { // it may have been committed just now
-		samples, err = c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, c.Node.Sequence())
-	}
+	samples, err := c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, c.Node.Sequence())
 	if err != nil {
 		return out, err
 	}

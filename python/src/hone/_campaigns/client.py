@@ -252,23 +252,18 @@ class Client(Transport):
         changed: dict[str, Any] = self.post(path, {"deadline": deadline, "force": force, "reason": reason})
         return changed
 
-    def sql(self, query: str, *, at_least: int = 0) -> Answer:
+    def sql(self, query: str) -> Answer:
         """Runs an SQL query over outcomes and samples, and returns a list with one dict per row.
 
-        The result may miss the newest changes, usually those of the last second. With ``at_least``, it reflects at
-        least that sequence; ``status()["sequence"]`` is the newest one. ``to_pandas()``, ``to_polars()`` and
-        ``arrow()`` convert a result of any size to a table.
+        The query sees every change that the server has acknowledged. ``to_pandas()``, ``to_polars()`` and ``arrow()``
+        convert a result of any size to a table.
 
         >>> client.sql("select light, avg(correct::int) as accuracy from parts.outcomes group by all")  # doctest: +SKIP
         [{'light': 'low', 'accuracy': 0.61}, {'light': 'day', 'accuracy': 0.93}]
         >>> client.sql("select * from parts.outcomes").to_pandas()              # doctest: +SKIP
         """
-        body: dict[str, Any] = {"query": query}
-        if at_least:
-            body["at_least"] = at_least
-
+        body = {"query": query}
         table = self.post("/v1/sql", body)
-        body["at_least"] = table["sequence"]  # a rerun must not see older data
 
         def fetch(kind: str) -> contextlib.AbstractContextManager[IO[bytes]]:
             headers = {"Content-Type": "application/json", "Accept": kind}
