@@ -18,7 +18,7 @@ import (
 // Collect is the body of POST /v1/lake/collect.
 type Collect struct {
 	DryRun           bool `json:"dry_run,omitempty" doc:"Delete nothing, and report what would be deleted if no writes were in progress"`
-	ReplaceSnapshots bool `json:"replace_snapshots,omitempty" doc:"First replace all snapshots in the lake with a new one, so that they keep no deleted data"`
+	ReplaceSnapshots bool `json:"replace_snapshots,omitempty" hidden:"true"` // no effect: clients of 0.7 send it
 }
 
 // Collected reports what a garbage collection deleted, or would delete.
@@ -33,6 +33,8 @@ type Collected struct {
 	Staged      CollectedStaged `json:"staged"`
 	PinnedBytes int64           `json:"pinned_bytes,omitempty" doc:"The part of the kept bytes that only snapshots in the lake reference"`
 	Deletions   int             `json:"deletions,omitempty" doc:"The deletions that this collection purged. A dry run does not count the parts and packs that purging them would rewrite"`
+
+	DroppedSnapshots int `json:"dropped_snapshots,omitempty" doc:"The downloaded snapshots that can no longer be restored, because they are older than the purge of an erasure"`
 }
 
 // CollectedStaged counts the units that had staged files.

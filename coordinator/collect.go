@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -90,11 +91,7 @@ func (t *term) collect(
 	out.Versioned = t.options.Collection.Versioned(ctx)
 
 	// Read the deletions before the epoch closes, so that all objects with their data are of closed epochs.
-	var deletions []state.Deletion
-	t.node.View(func(s *state.State) {
-		all, purged := s.Deletions()
-		deletions = slices.DeleteFunc(slices.Clone(all), func(d state.Deletion) bool { return d.Purged(purged) })
-	})
+	deletions := t.unpurgedDeletions()
 	out.Deletions = len(deletions)
 
 	// A server that runs on a copy of the data directory would take the original's new objects for garbage. The
@@ -149,19 +146,8 @@ func (t *term) collect(
 
 	out.Staged.Units += abandoned
 
-	// Replacing the snapshots by a single new one releases the objects that only older ones reference.
-	if options.ReplaceSnapshots && !dryRun {
-		stored, err := t.storedSnapshots(ctx)
-		if len(stored) > 0 {
-			err = t.snapshot(ctx, 1) // keeps only the new snapshot
-		}
-		if err != nil {
-			return out, failed(err)
-		}
-	}
-
 	// Mark the keys that are in use, and then sweep the objects that have any other key.
-	kept, pinned, err := t.liveKeys(ctx, options, &out.Sequence, aside)
+	kept, pinned, err := t.liveKeys(ctx, &out, aside)
 	if err != nil {
 		return out, failed(err)
 	}
@@ -170,7 +156,10 @@ func (t *term) collect(
 	// another collection can delete it, and the purge is not complete before that. Only a pass that has
 	// copied a pack is repeated, and only the last pass is reported.
 	if slices.ContainsFunc(purge.copies, func(key string) bool { return !kept[key] }) {
-		return t.collect(ctx, options, progress)
+		dropped := out.DroppedSnapshots
+		out, err = t.collect(ctx, options, progress)
+		out.DroppedSnapshots += dropped
+		return out, err
 	}
 
 	sweeper := &sweeper{
@@ -196,6 +185,15 @@ func (t *term) collect(
 		}
 	}
 	return out, aside.err()
+}
+
+// unpurgedDeletions returns the deletions whose bytes may still be in the lake.
+func (t *term) unpurgedDeletions() (deletions []state.Deletion) {
+	t.node.View(func(s *state.State) {
+		all, purged := s.Deletions()
+		deletions = slices.DeleteFunc(slices.Clone(all), func(d state.Deletion) bool { return d.Purged(purged) })
+	})
+	return deletions
 }
 
 // PurgedView is an optional extension of [View]. Package analytics implements it.
@@ -260,18 +258,32 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 }
 
 // liveKeys returns the keys that must not be deleted: kept are those that the state references, and pinned those that
-// the snapshots in the lake reference. It sets sequence to that at which it read the state.
+// the snapshots in the lake reference. It removes outdated snapshots, and notes in out at which sequence it read the state.
 func (t *term) liveKeys(
-	ctx context.Context, options api.Collect, sequence *uint64, aside setAside,
+	ctx context.Context, out *api.Collected, aside setAside,
 ) (kept, pinned map[string]bool, err error) {
 	cache := packLists{}
-
-	// A dry run that would replace the snapshots ignores what the present ones pin.
-	kept, *sequence, err = t.referencedKeys(ctx, t.node.View, cache, aside)
-	if err != nil || (options.ReplaceSnapshots && options.DryRun) {
-		return kept, nil, err
+	kept, out.Sequence, err = t.referencedKeys(ctx, t.node.View, cache, aside)
+	if err != nil {
+		return nil, nil, err
 	}
-	pinned, err = t.pinnedKeys(ctx, cache, aside)
+
+	periodic, err := t.currentSnapshots(ctx, out.DryRun)
+	if err != nil {
+		return nil, nil, err
+	}
+	pinned, err = t.pinnedKeys(ctx, t.options.Snapshots, periodic, cache, aside)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	saved, dropped, err := t.currentSavedSnapshots(ctx, out.DryRun)
+	if err != nil {
+		return nil, nil, err
+	}
+	out.DroppedSnapshots = dropped
+	pinnedBySaved, err := t.pinnedKeys(ctx, t.options.SavedSnapshots, saved, cache, aside)
+	maps.Copy(pinned, pinnedBySaved)
 	return kept, pinned, err
 }
 

@@ -188,7 +188,7 @@ func (t *term) describeUnscheduledBackups(ctx context.Context) (string, error) {
 	if err != nil || len(stored) == 0 {
 		return "", err
 	}
-	return fmt.Sprintf("backups have stopped: the lake's newest snapshot is of %s, and this leader runs without "+
-		"--snapshot-every; restart it with that flag or, if you want no backups, delete the lake's folder snapshots",
+	return fmt.Sprintf("backups have stopped: the lake's newest snapshot is of %s, and this leader runs with "+
+		"--snapshot-every 0; restart it without that flag or, if you want no backups, delete the lake's folder snapshots",
 		stored[0].UTC().Format("2006-01-02 15:04 UTC")), nil
 }

@@ -49,7 +49,7 @@ func TestBackupsThatHaveStoppedAreReported(t *testing.T) {
 		"never scheduled":     {store: &snapshotStore{content: map[int64][]byte{}}},
 		"running":             {store: &snapshotStore{content: map[int64][]byte{}}, maintenance: hourly},
 		"failing":             {store: &snapshotStore{full: true}, maintenance: hourly, want: "could not be stored"},
-		"no longer scheduled": {store: &snapshotStore{content: map[int64][]byte{1: nil}}, want: "without --snapshot-every"},
+		"no longer scheduled": {store: &snapshotStore{content: map[int64][]byte{1: nil}}, want: "with --snapshot-every 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, coordinator.Options{Snapshots: test.store, Maintenance: test.maintenance}, func(t *testing.T, w *world) {

@@ -93,55 +93,93 @@ func (s *snapshotStore) edit(change func()) {
 
 // C38: compaction makes the small parts garbage, but they stay for as long as a snapshot that references them.
 func TestSnapshotsKeepTheirObjects(t *testing.T) {
-	for _, replace := range []bool{false, true} {
-		store := &snapshotStore{content: map[int64][]byte{}}
-		options := coordinator.Options{MergeParts: 4, Linger: time.Millisecond, Snapshots: store,
-			Maintenance: coordinator.Maintenance{SnapshotEvery: coordinator.CompactEvery / 2, SnapshotsKept: 4}}
-		inWorld(t, options, func(t *testing.T, w *world) {
-			w.Campaign("name: c\nsamples: 200\nrounds: 2\nlearn_from: [{model_line: net}]\n")
-			s := w.Join("ann")
-			for _, u := range w.Next(s, 100) {
-				w.Accepted(s, "ann", u)
-			}
+	store := &snapshotStore{content: map[int64][]byte{}}
+	options := coordinator.Options{MergeParts: 4, Linger: time.Millisecond, Snapshots: store,
+		Maintenance: coordinator.Maintenance{SnapshotEvery: coordinator.CompactEvery / 2, SnapshotsKept: 4}}
+	inWorld(t, options, func(t *testing.T, w *world) {
+		w.Campaign("name: c\nsamples: 200\nrounds: 2\nlearn_from: [{model_line: net}]\n")
+		s := w.Join("ann")
+		for _, u := range w.Next(s, 100) {
+			w.Accepted(s, "ann", u)
+		}
 
-			w.Pass(coordinator.CompactEvery)
-			if out := w.collect(); out.PinnedBytes == 0 || store.restorable(w) < 2 {
-				t.Fatalf("nothing is kept for the snapshots: %+v", out)
-			}
+		w.Pass(coordinator.CompactEvery)
+		if out := w.collect(); out.PinnedBytes == 0 || store.restorable(w) < 2 {
+			t.Fatalf("nothing is kept for the snapshots: %+v", out)
+		}
 
-			before := w.objects()
-			if replace {
-				if _, err := w.Coord.CollectGarbage(t.Context(), api.Collect{ReplaceSnapshots: true}, func(int64, int64) {}); err != nil || store.restorable(w) != 1 {
-					t.Errorf("%d snapshots, %v", store.restorable(w), err)
-				}
-			} else {
-				for range 6 {
-					w.Pass(coordinator.CompactEvery / 2)
-					w.collect()
-					if n := store.restorable(w); n > 4 {
-						t.Errorf("%d snapshots are kept", n)
-					}
-				}
+		before := w.objects()
+		for range 6 {
+			w.Pass(coordinator.CompactEvery / 2)
+			w.collect()
+			if n := store.restorable(w); n > 4 {
+				t.Errorf("%d snapshots are kept", n)
 			}
+		}
 
-			if out := w.collect(); out.PinnedBytes != 0 || w.objects() >= before || len(w.missing()) > 0 {
-				t.Errorf("%d objects of %d remain, missing %v: %+v", w.objects(), before, w.missing(), out)
-			}
-		})
-	}
+		if out := w.collect(); out.PinnedBytes != 0 || w.objects() >= before || len(w.missing()) > 0 {
+			t.Errorf("%d objects of %d remain, missing %v: %+v", w.objects(), before, w.missing(), out)
+		}
+	})
 }
 
-// C38: the references of a corrupt snapshot are unknown, so garbage collection deletes nothing until it is replaced.
+func TestASavedSnapshotKeepsItsObjectsForItsLifetimeC38(t *testing.T) {
+	saved := &snapshotStore{content: map[int64][]byte{}}
+	options := coordinator.Options{MergeParts: 4, Linger: time.Millisecond, SavedSnapshots: saved}
+	inWorld(t, options, func(t *testing.T, w *world) {
+		w.Campaign("name: c\nsamples: 200\nrounds: 2\nlearn_from: [{model_line: net}]\n")
+		s := w.Join("ann")
+		for _, u := range w.Next(s, 100) {
+			w.Accepted(s, "ann", u)
+		}
+		if _, err := w.Coord.SaveSnapshot(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		w.Pass(coordinator.CompactEvery)
+		if out := w.collect(); out.PinnedBytes == 0 || saved.restorable(w) != 1 {
+			t.Fatalf("nothing is kept for the snapshot: %+v", out)
+		}
+
+		saved.edit(func() {
+			for at, content := range maps.Clone(saved.content) {
+				saved.content = map[int64][]byte{at - coordinator.SavedSnapshotLifetime.Microseconds(): content}
+			}
+		})
+		if out := w.collect(); out.PinnedBytes != 0 || saved.restorable(w) != 0 {
+			t.Errorf("a snapshot is kept beyond its lifetime: %+v", out)
+		}
+	})
+}
+
+func TestALeaderStoresItsChangesBeforeItStopsC38(t *testing.T) {
+	store := &snapshotStore{content: map[int64][]byte{}}
+	options := coordinator.Options{Snapshots: store, Maintenance: coordinator.DefaultMaintenance()}
+	inWorld(t, options, func(t *testing.T, w *world) {
+		w.Pass(time.Second)
+		before := store.restorable(w)
+		w.Campaign("name: c\nsamples: 20\n")
+
+		err := w.Coord.StoreLastSnapshot(t.Context())
+
+		if after := store.restorable(w); err != nil || after != before+1 {
+			t.Errorf("%d snapshots after %d: %v", after, before, err)
+		}
+	})
+}
+
+// C38: the references of a corrupt snapshot are unknown, so garbage collection deletes nothing until it is gone.
 func TestCorruptSnapshotStopsCollection(t *testing.T) {
 	store := &snapshotStore{content: map[int64][]byte{1: []byte("hone state\n")}}
 	inWorld(t, coordinator.Options{Snapshots: store}, func(t *testing.T, w *world) {
 		w.litter()
 		before := w.objects()
 		_, err := w.Coord.CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {})
-		if err == nil || !strings.Contains(err.Error(), "--replace-snapshots") || w.objects() != before {
+		if err == nil || !strings.Contains(err.Error(), "delete it from the lake") || w.objects() != before {
 			t.Errorf("%d objects of %d remain: %v", w.objects(), before, err)
 		}
-		if _, err := w.Coord.CollectGarbage(t.Context(), api.Collect{ReplaceSnapshots: true}, func(int64, int64) {}); err != nil || w.objects() != 0 {
+		store.edit(func() { clear(store.content) })
+		if _, err := w.Coord.CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {}); err != nil || w.objects() != 0 {
 			t.Errorf("%d objects remain: %v", w.objects(), err)
 		}
 	})

@@ -205,7 +205,7 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	// The other sign is that the newest snapshot, stored[0], is ahead. An unreadable one stops collection by itself.
 	stored, err := t.options.Snapshots.Snapshots(ctx)
 	if len(stored) > 0 {
-		if latest, err := t.readSnapshot(ctx, stored[0]); err == nil {
+		if latest, err := readSnapshot(ctx, t.options.Snapshots, stored[0]); err == nil {
 			t.node.View(func(s *state.State) {
 				if latest.Cluster() == s.Cluster() && !latest.HasTenures() && latest.Position() > s.Position() {
 					behind = true

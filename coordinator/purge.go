@@ -269,15 +269,3 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, checkPacks bo
 	}
 	return p.aside.add(ctx, part.Part.Object.Key, err)
 }
-
-// OldestSnapshot returns the time of the oldest snapshot in the lake, or the zero time if there is none.
-func (c *Coordinator) OldestSnapshot(ctx context.Context) (time.Time, error) {
-	if c.options.Snapshots == nil {
-		return time.Time{}, nil
-	}
-	stored, err := c.options.Snapshots.Snapshots(ctx)
-	if len(stored) == 0 {
-		return time.Time{}, err
-	}
-	return stored[len(stored)-1], err
-}

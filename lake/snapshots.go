@@ -19,15 +19,33 @@ import (
 // a restore finds the latest one by listing a folder, without any state.
 const (
 	snapshotFolder = "snapshots"
+	// savedFolder has a copy of each snapshot that a user has downloaded, named by the time of the download.
+	savedFolder    = snapshotFolder + "/saved"
 	snapshotLayout = "20060102T150405.000000Z.snapshot"
 )
 
-// SnapshotPath returns the path of a snapshot in the lake.
-func SnapshotPath(at time.Time) string { return snapshotFolder + "/" + at.UTC().Format(snapshotLayout) }
+// SnapshotPath returns the path of a periodic snapshot in the lake.
+func SnapshotPath(at time.Time) string { return SnapshotFolder{folder: snapshotFolder}.path(at) }
 
-// PutSnapshot atomically and durably stores a snapshot of the state at a time.
-func (l *Lake) PutSnapshot(ctx context.Context, at time.Time, write func(io.Writer) error) error {
-	return l.putNamed(ctx, SnapshotPath(at), write)
+// SnapshotFolder holds snapshots of the state, by their times.
+type SnapshotFolder struct {
+	lake   *Lake
+	folder string
+}
+
+// PeriodicSnapshots returns the snapshots that the leader takes by itself.
+func (l *Lake) PeriodicSnapshots() SnapshotFolder { return SnapshotFolder{l, snapshotFolder} }
+
+// SavedSnapshots returns the copies of the snapshots that users have downloaded.
+func (l *Lake) SavedSnapshots() SnapshotFolder { return SnapshotFolder{l, savedFolder} }
+
+func (f SnapshotFolder) path(at time.Time) string {
+	return f.folder + "/" + at.UTC().Format(snapshotLayout)
+}
+
+// PutSnapshot atomically and durably stores a snapshot.
+func (f SnapshotFolder) PutSnapshot(ctx context.Context, at time.Time, write func(io.Writer) error) error {
+	return f.lake.putNamed(ctx, f.path(at), write)
 }
 
 // putNamed atomically and durably stores or replaces a file that is not content-addressed.
@@ -72,9 +90,9 @@ func (l *Lake) putNamed(ctx context.Context, name string, write func(io.Writer) 
 }
 
 // Snapshots returns the times of the stored snapshots, newest first.
-func (l *Lake) Snapshots(ctx context.Context) (times []time.Time, err error) {
-	err = l.walk(ctx, snapshotFolder, func(path string, _ fileInfo) bool {
-		if at, err := time.Parse(snapshotLayout, strings.TrimPrefix(path, snapshotFolder+"/")); err == nil {
+func (f SnapshotFolder) Snapshots(ctx context.Context) (times []time.Time, err error) {
+	err = f.lake.walk(ctx, snapshotFolder, func(path string, _ fileInfo) bool {
+		if at, err := time.Parse(snapshotLayout, strings.TrimPrefix(path, f.folder+"/")); err == nil {
 			times = append(times, at)
 		}
 		return true
@@ -84,8 +102,8 @@ func (l *Lake) Snapshots(ctx context.Context) (times []time.Time, err error) {
 }
 
 // OpenSnapshot opens a stored snapshot, or returns fs.ErrNotExist.
-func (l *Lake) OpenSnapshot(ctx context.Context, at time.Time) (io.ReadCloser, error) {
-	return l.openNamed(ctx, SnapshotPath(at))
+func (f SnapshotFolder) OpenSnapshot(ctx context.Context, at time.Time) (io.ReadCloser, error) {
+	return f.lake.openNamed(ctx, f.path(at))
 }
 
 // openNamed opens a file of putNamed, bypassing the cache.
@@ -97,6 +115,6 @@ func (l *Lake) openNamed(ctx context.Context, name string) (io.ReadCloser, error
 }
 
 // DeleteSnapshot removes a snapshot; deleting a missing one succeeds.
-func (l *Lake) DeleteSnapshot(ctx context.Context, at time.Time) error {
-	return l.store.remove(ctx, SnapshotPath(at))
+func (f SnapshotFolder) DeleteSnapshot(ctx context.Context, at time.Time) error {
+	return f.lake.store.remove(ctx, f.path(at))
 }

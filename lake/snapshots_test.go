@@ -19,14 +19,14 @@ func lakeWithSnapshots(t *testing.T, times ...time.Time) *Lake {
 	t.Helper()
 	l := openLake(t)
 	for _, at := range times {
-		must(t, l.PutSnapshot(t.Context(), at, writing([]byte(SnapshotPath(at)))))
+		must(t, l.PeriodicSnapshots().PutSnapshot(t.Context(), at, writing([]byte(SnapshotPath(at)))))
 	}
 	return l
 }
 
 func checkSnapshots(t *testing.T, l *Lake, want ...time.Time) {
 	t.Helper()
-	got, err := l.Snapshots(t.Context())
+	got, err := l.PeriodicSnapshots().Snapshots(t.Context())
 	if err != nil || !slices.EqualFunc(got, want, time.Time.Equal) {
 		t.Errorf("got the snapshots %v (%v), want %v", got, err, want)
 	}
@@ -35,7 +35,7 @@ func checkSnapshots(t *testing.T, l *Lake, want ...time.Time) {
 func TestASnapshotIsNamedAndOpenedByItsTime(t *testing.T) {
 	l := lakeWithSnapshots(t, later, earlier)
 
-	reader, err := l.OpenSnapshot(t.Context(), later)
+	reader, err := l.PeriodicSnapshots().OpenSnapshot(t.Context(), later)
 	must(t, err)
 
 	const want = "snapshots/20231114T221320.000002Z.snapshot"
@@ -50,10 +50,22 @@ func TestSnapshotsAreListedNewestFirst(t *testing.T) {
 	checkSnapshots(t, l, later, earlier)
 }
 
+func TestSavedSnapshotsAreListedApartFromPeriodicOnes(t *testing.T) {
+	l := lakeWithSnapshots(t, earlier)
+
+	must(t, l.SavedSnapshots().PutSnapshot(t.Context(), later, writing([]byte("saved"))))
+
+	checkSnapshots(t, l, earlier)
+	got, err := l.SavedSnapshots().Snapshots(t.Context())
+	if err != nil || !slices.EqualFunc(got, []time.Time{later}, time.Time.Equal) {
+		t.Errorf("got the saved snapshots %v (%v), want %v", got, err, later)
+	}
+}
+
 func TestASnapshotWhoseWriterFailsIsNotStored(t *testing.T) {
 	l := lakeWithSnapshots(t, earlier)
 
-	err := l.PutSnapshot(t.Context(), later, func(io.Writer) error { return io.ErrShortWrite })
+	err := l.PeriodicSnapshots().PutSnapshot(t.Context(), later, func(io.Writer) error { return io.ErrShortWrite })
 
 	checkErrorIs(t, "put the snapshot", err, io.ErrShortWrite)
 	checkSnapshots(t, l, earlier)
@@ -62,17 +74,17 @@ func TestASnapshotWhoseWriterFailsIsNotStored(t *testing.T) {
 func TestADeletedSnapshotCannotBeOpened(t *testing.T) {
 	l := lakeWithSnapshots(t, later, earlier)
 
-	must(t, l.DeleteSnapshot(t.Context(), earlier))
+	must(t, l.PeriodicSnapshots().DeleteSnapshot(t.Context(), earlier))
 
-	checkErrorIs(t, "open the snapshot", errorOf(l.OpenSnapshot(t.Context(), earlier)), fs.ErrNotExist)
+	checkErrorIs(t, "open the snapshot", errorOf(l.PeriodicSnapshots().OpenSnapshot(t.Context(), earlier)), fs.ErrNotExist)
 	checkSnapshots(t, l, later)
 }
 
 func TestDeletingASnapshotTwiceSucceeds(t *testing.T) {
 	l := lakeWithSnapshots(t, earlier)
-	must(t, l.DeleteSnapshot(t.Context(), earlier))
+	must(t, l.PeriodicSnapshots().DeleteSnapshot(t.Context(), earlier))
 
-	if err := l.DeleteSnapshot(t.Context(), earlier); err != nil {
+	if err := l.PeriodicSnapshots().DeleteSnapshot(t.Context(), earlier); err != nil {
 		t.Errorf("got %v, want no error", err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 func TestUsageCountsTheFilesAndBytesOfEachKind(t *testing.T) {
 	l := lakeWithSnapshots(t, later, earlier)
-	must(t, l.DeleteSnapshot(t.Context(), earlier))
+	must(t, l.PeriodicSnapshots().DeleteSnapshot(t.Context(), earlier))
 	put(t, l, Pack, 1, []byte("12345"))
 
 	usage, err := l.Usage(t.Context())

@@ -364,7 +364,7 @@ func (r *nightRun) tidy(ctx context.Context) {
 
 	err := r.results.Prune(r.standing)
 	if r.isEmbedded() && r.night.Number%collectEvery == 0 {
-		_, collectErr := r.client.Operate(ctx, api.Operate{Collect: &api.Collect{ReplaceSnapshots: true}})
+		_, collectErr := r.client.Operate(ctx, api.Operate{Collect: &api.Collect{}})
 		err = errors.Join(err, collectErr)
 	}
 	if err != nil {

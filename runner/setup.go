@@ -30,7 +30,15 @@ func (s *session) startServer(ctx context.Context, dir, listen string) (stop fun
 	started, err := embedded.StartServer(ctx, options, s.fail)
 	s.serverURL = started.URL
 	s.client = started.Client
-	return started.Stop, err
+	if err != nil {
+		return started.Stop, err
+	}
+	return func() {
+		if err := embedded.PurgeErasures(ctx, started.Client); err != nil && ctx.Err() == nil {
+			s.logger.Warn("erased data are not purged yet; hone lake gc tries again", "error", err)
+		}
+		started.Stop()
+	}, nil
 }
 
 // useServer points the run's parts, its child processes and the command's own clients at the run's server.

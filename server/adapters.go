@@ -3,10 +3,12 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -18,6 +20,7 @@ import (
 	"hone/internal/lists"
 	"hone/lake"
 	"hone/loop"
+	"hone/server/flight"
 	"hone/server/history"
 )
 
@@ -137,21 +140,48 @@ type lateCoordinator struct {
 type flightQueries struct {
 	view  *analytics.View
 	coord *coordinator.Coordinator
+	// self is a client of this node, whose requests reach the leader.
+	self *api.Client
 }
 
-// minSequence returns the lowest sequence that a query must see. On the leader that is the sequence at which its term
-// began; otherwise a view that is being rebuilt would return partial results.
-func (q flightQueries) minSequence() uint64 {
-	minSequence, _ := q.coord.LeadsSince()
-	return minSequence
+// leaderPatience is how long a Flight SQL query waits for a leader.
+const leaderPatience = 10 * time.Second
+
+// minSequence returns the lowest sequence that a query must see: that of the last acknowledged change. A stale query on
+// the leader needs the sequence at which the term began; otherwise a view that is being rebuilt would return partial
+// results.
+func (q flightQueries) minSequence(ctx context.Context) (uint64, error) {
+	termStart, leads := q.coord.LeadsSince()
+	if flight.IsStale(ctx) {
+		return termStart, nil
+	}
+	if node := q.coord.Node(); leads && node.Verify() == nil {
+		return node.Sequence(), nil
+	}
+
+	patient := *q.self
+	patient.Patience = leaderPatience
+	cluster, err := patient.Cluster(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("no leader confirms the latest change; to query anyway, send the header consistency=stale: %w", err)
+	}
+	return cluster.Sequence, nil
 }
 
 func (q flightQueries) Records(ctx context.Context, query string, parameters []byte, w io.Writer) error {
-	return q.view.Records(ctx, query, parameters, q.minSequence(), w)
+	sequence, err := q.minSequence(ctx)
+	if err != nil {
+		return err
+	}
+	return q.view.Records(ctx, query, parameters, sequence, w)
 }
 
 func (q flightQueries) Shapes(ctx context.Context, queries []string) (columns, parameters []*arrow.Schema, err error) {
-	return q.view.Schemas(ctx, queries, q.minSequence())
+	sequence, err := q.minSequence(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	return q.view.Schemas(ctx, queries, sequence)
 }
 
 // queries adapts the view to the HTTP API. internal is set for SQL that the routes build, as opposed to a user's SQL.

@@ -98,7 +98,7 @@ func (m *diskUsageCache) measure() (disk *api.Disk, err error) {
 		return nil, err
 	}
 
-	snapshots, err := m.lake.Snapshots(m.ctx)
+	snapshots, err := m.lake.PeriodicSnapshots().Snapshots(m.ctx)
 	if len(snapshots) > 0 {
 		disk.Snapshot = snapshots[0]
 	}

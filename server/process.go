@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -183,32 +184,33 @@ func (p *process) serve(
 		disk.Invalidate()
 	}
 	coord := coordinator.New(coordinator.Options{
-		Node:          node,
-		Gates:         pool,
-		GateRows:      view,
-		Parts:         store,
-		Staging:       store,
-		Uploads:       store,
-		StagingLimit:  o.StagingLimit,
-		DigestRows:    o.DigestRows,
-		Collection:    store,
-		Merger:        store,
-		View:          current,
-		Outcomes:      view,
-		Observations:  view,
-		ModelFinder:   view,
-		Assets:        view,
-		Logger:        o.Logger,
-		Build:         buildinfo.Version(),
-		Auditor:       stage,
-		Inspector:     description.InspectorOf(stage.Inspector()),
-		Packs:         store,
-		Marks:         store,
-		Snapshots:     store,
-		Maintenance:   o.Maintenance,
-		OnMaintenance: afterMaintenance,
-		Misses:        store.Misses,
-		ReleaseSpace:  reserve.release,
+		Node:           node,
+		Gates:          pool,
+		GateRows:       view,
+		Parts:          store,
+		Staging:        store,
+		Uploads:        store,
+		StagingLimit:   o.StagingLimit,
+		DigestRows:     o.DigestRows,
+		Collection:     store,
+		Merger:         store,
+		View:           current,
+		Outcomes:       view,
+		Observations:   view,
+		ModelFinder:    view,
+		Assets:         view,
+		Logger:         o.Logger,
+		Build:          buildinfo.Version(),
+		Auditor:        stage,
+		Inspector:      description.InspectorOf(stage.Inspector()),
+		Packs:          store,
+		Marks:          store,
+		Snapshots:      store.PeriodicSnapshots(),
+		SavedSnapshots: store.SavedSnapshots(),
+		Maintenance:    o.Maintenance,
+		OnMaintenance:  afterMaintenance,
+		Misses:         store.Misses,
+		ReleaseSpace:   reserve.release,
 
 		OmitsEndNotices: o.Project,
 	})
@@ -330,7 +332,7 @@ func (p *process) serve(
 			}
 
 			return flight.Serve(ctx, p.secure.flightListener(p.flightListener), flight.Options{
-				Queries: flightQueries{view, coord},
+				Queries: flightQueries{view, coord, p.self},
 				Admit:   guard.AdmitReader,
 				Catalog: analytics.Catalog,
 				Version: buildinfo.Version(),
@@ -358,6 +360,11 @@ func (p *process) serve(
 		coordinator.TuneGC,
 		intake.Run,
 		hub.Run,
+		func(ctx context.Context) error {
+			<-ctx.Done()
+			storeLastSnapshot(ctx, coord, o.Logger)
+			return nil
+		},
 		coord.Run,
 		view.Run,
 	)
@@ -409,6 +416,16 @@ func transferLeadership(node *replica.Node) {
 	select {
 	case <-done:
 	case <-time.After(transferTimeout):
+	}
+}
+
+// storeLastSnapshot lets a server without a successor leave a current snapshot in the lake. ctx has ended.
+func storeLastSnapshot(ctx context.Context, coord *coordinator.Coordinator, logger *slog.Logger) {
+	const timeout = 5 * time.Second
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	if err := coord.StoreLastSnapshot(ctx); err != nil {
+		logger.Warn("the lake's newest snapshot lacks the latest changes", "error", err)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -101,20 +100,6 @@ func followDeletions(
 			return ctx.Err()
 		}
 	}
-}
-
-// defaultCollectEvery is the interval of garbage collection without --gc-every.
-const defaultCollectEvery = 24 * time.Hour
-
-// collectsByDefault reports whether a data directory was created by a release that collects garbage by default, and
-// marks a new one. An older directory's owner may rely on restoring old snapshot files, which need the garbage.
-func collectsByDefault(dir string) (bool, error) {
-	marker := filepath.Join(dir, "gc-by-default")
-	if !exists(RaftDir(dir)) {
-		return true, os.WriteFile(marker, nil, 0o600)
-	}
-	_, err := os.Stat(marker)
-	return err == nil, nil
 }
 
 // The pause after a failed scrub doubles up to maxScrubPause. A garbage collection makes scrubAttempts at once.

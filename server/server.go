@@ -40,8 +40,6 @@ type Options struct {
 
 	// Maintenance schedules snapshots and garbage collection.
 	Maintenance coordinator.Maintenance
-	// DefaultCollection is set if --gc-every is not, which leaves the interval to the data directory.
-	DefaultCollection bool
 
 	Peers PeerOptions
 	// Listen is the address of the HTTP API.
@@ -113,16 +111,6 @@ func Run(ctx context.Context, o Options) (err error) {
 
 	if err := restrictToOwner(o.Dir); err != nil {
 		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
-	}
-
-	// Without --gc-every, only a directory that was created with garbage collection on by default collects. The owner of
-	// an older one may rely on restoring old snapshots, which need the garbage.
-	directoryCollects, err := collectsByDefault(o.Dir)
-	if err != nil {
-		return err
-	}
-	if directoryCollects && o.DefaultCollection {
-		o.Maintenance.CollectEvery = defaultCollectEvery
 	}
 
 	if wantsTLS {

@@ -200,7 +200,7 @@ func writeWithdrawn(w io.Writer, request *api.WithdrawAssets, out *api.AssetsWit
 
 	if request.Delete && !request.DryRun {
 		fmt.Fprintln(w,
-			"The assets are deleted. To remove their bytes from the lake now: hone lake gc --replace-snapshots")
+			"The assets are deleted. To remove their bytes from the lake now: hone lake gc")
 	}
 	cmdutil.WriteOptional(w, "advisory on %s\n", out.Versions...)
 }

@@ -112,12 +112,11 @@ func clusterVerifyCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "verify",
 		Usage: "check that all nodes have the same state at one log index",
-		Description: `Fails if two nodes differ. No machine failure should cause that: stop the node that differs and
-report a bug. A node that does not answer is only a warning, unless you pass --require-all.
+		Description: `Fails if a node does not answer, or if two nodes differ. No machine failure should make them differ:
+stop the node that differs and report a bug.
 
 Example:
-   hone cluster verify --require-all`,
-		Flags: []cli.Flag{flags.Bool("require-all", "also fail if the state of a node is not known")},
+   hone cluster verify`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			v, err := cmdutil.NewClient(c).Verify(c.Context)
 			if err := cmdutil.ShowResult(c, v, err, writeVerification); err != nil {
@@ -126,24 +125,20 @@ Example:
 			if !v.Equal {
 				return fmt.Errorf("the states differ at entry %d", v.Index)
 			}
-			return reportUnverified(c, &v)
+			return requireAnswers(&v)
 		}),
 	}
 }
 
-// reportUnverified names the nodes whose state is not known: in an error with --require-all, and otherwise in a warning.
-func reportUnverified(c *cli.Context, v *api.Verification) error {
+// requireAnswers returns an error that names the nodes whose state is not known.
+func requireAnswers(v *api.Verification) error {
 	unverified := lists.Filter(v.Nodes, func(n api.NodeDigest) bool { return n.Digest == "" })
 	if len(unverified) == 0 {
 		return nil
 	}
 
 	names := humanize.List(lists.Map(unverified, func(n api.NodeDigest) string { return n.Name }))
-	if c.Bool("require-all") {
-		return fmt.Errorf("the state of %s is not known: hone cluster status shows which nodes are down", names)
-	}
-	fmt.Fprintf(c.App.ErrWriter, "Warning: the state of %s was not verified. To fail in that case, pass --require-all.\n", names)
-	return nil
+	return fmt.Errorf("the state of %s is not known: hone cluster status shows which nodes are down", names)
 }
 
 func clusterSnapshotCommand() *cli.Command {
@@ -151,8 +146,8 @@ func clusterSnapshotCommand() *cli.Command {
 		Name:  "snapshot",
 		Usage: "back up the cluster's state to a file",
 		Description: `The snapshot contains the replicated state but not the lake, so keep the lake as long as the
-snapshot. hone cluster restore creates a cluster from it. Garbage collection deletes objects that an
-older snapshot file may need, so take a new one afterwards, or use hone serve --snapshot-every.
+snapshot. hone cluster restore creates a cluster from it. The lake keeps what the file needs for 30
+days, or until an erasure is purged. With --data or --stale it keeps nothing, so restore the file at once.
 
 If a majority of nodes is permanently lost, the rest stop responding. Stop them and use --data to
 save the state of one. Choose the node whose log ends with the highest term and, among those, the
@@ -249,10 +244,10 @@ node repeats them before it serves any data.
 Examples:
    hone cluster restore --latest --data ./n1 --node n1 --lake s3://bucket/prefix
    hone cluster restore monday.snapshot --data ./n1 --node n1 --lake ./lake
-   hone serve --node n1 --data ./n1 --lake ./lake --snapshot-every 1h`,
+   hone serve --node n1 --data ./n1 --lake ./lake`,
 		Flags: []cli.Flag{
 			flags.Bool("latest",
-				"instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"),
+				"instead of a FILE, restore the newest of the snapshots that the leader has stored in the lake"),
 			flags.StringWithDefault("data", "./hone-data", "create the node in `DIR`, which must not contain one"),
 			flags.StringWithDefault("node", "n1", "the new node's `NAME`"),
 			flags.OptionalString("lake", "take over the lake in `DIR`, or at s3://BUCKET/PREFIX", "lake in --data"),
@@ -314,9 +309,6 @@ func restoreCluster(c *cli.Context) error {
 	}
 	cmdutil.Notef(c, "Changes after %s are lost.", info.At.Format(time.RFC3339))
 	reportMissedDeletions(c.Context, c.App.ErrWriter, store, restored.State)
-	if c.Bool("latest") {
-		cmdutil.Notef(c, "Start the node with --snapshot-every, so that the backups continue.")
-	}
 	return showSnapshot(c, info, "created node "+node+" in "+dir)
 }
 

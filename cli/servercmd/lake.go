@@ -24,14 +24,13 @@ func LakeCommand() *cli.Command {
 			Usage:   "garbage-collect unreferenced objects",
 			Flags: []cli.Flag{
 				flags.Bool("dry-run", "delete nothing; report what would be deleted if no writes were in progress"),
-				flags.Bool("replace-snapshots",
-					"first replace all snapshots in the lake with a new one, so that they keep no deleted data"),
+				&cli.BoolFlag{Name: "replace-snapshots", Hidden: true}, // no effect: scripts for 0.7 pass it
 			},
 			Description: `Deleted or revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
 they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes
 in progress are retried. Published versions keep all their data, including samples that were
-withdrawn later. Snapshots in the lake keep the objects that they reference; a snapshot file
-elsewhere does not, so take a new one afterwards. hone serve --gc-every runs this on a schedule.
+withdrawn later. Snapshots keep the objects that they reference, but no erased data. The server
+collects every day by itself.
 
 Examples:
    hone lake gc --dry-run
@@ -39,10 +38,7 @@ Examples:
 			Action: cmdutil.NoArgs(func(c *cli.Context) error {
 				client, progress := cmdutil.OperationClient(c)
 				defer progress.Close()
-				out, err := client.CollectLake(c.Context, api.Collect{
-					DryRun:           c.Bool("dry-run"),
-					ReplaceSnapshots: c.Bool("replace-snapshots"),
-				})
+				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run")})
 				return cmdutil.ShowResult(c, out, err, writeCollected)
 			}),
 		}, deletecmd.ListCommand()},
@@ -72,8 +68,11 @@ func writeCollected(w io.Writer, out *api.Collected) {
 	}
 
 	if out.PinnedBytes > 0 {
-		fmt.Fprintf(w, "%d bytes are kept only for snapshots in the lake; --replace-snapshots frees them\n",
-			out.PinnedBytes)
+		fmt.Fprintf(w, "%d bytes are kept only for the backups in the lake's folder snapshots\n", out.PinnedBytes)
+	}
+	if out.DroppedSnapshots > 0 {
+		fmt.Fprintf(w, "the purge of an erasure makes %s of hone cluster snapshot useless: take a new one afterwards\n",
+			cmdutil.CountNoun(out.DroppedSnapshots, "file"))
 	}
 	if out.Versioned {
 		fmt.Fprintln(w,

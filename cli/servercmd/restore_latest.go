@@ -19,7 +19,7 @@ import (
 func restoreLatest(
 	ctx context.Context, store *lake.Lake, warnings io.Writer, restore func(io.Reader) (api.Snapshot, error),
 ) (api.Snapshot, error) {
-	stored, err := store.Snapshots(ctx)
+	stored, err := store.PeriodicSnapshots().Snapshots(ctx)
 	if err != nil {
 		return api.Snapshot{}, err
 	}
@@ -36,11 +36,11 @@ func restoreLatest(
 		fmt.Fprintf(warnings, "skipping %s: %v\n", lake.SnapshotPath(timestamp), err)
 	}
 	return api.Snapshot{}, loop.NotFound("--latest",
-		"the lake has no usable snapshot: check --lake, or restore a FILE from hone cluster snapshot; hone serve --snapshot-every stores snapshots in the lake")
+		"the lake has no usable snapshot: check --lake, or restore a FILE from hone cluster snapshot")
 }
 
 func readSnapshot(ctx context.Context, store *lake.Lake, timestamp time.Time) ([]byte, error) {
-	r, err := store.OpenSnapshot(ctx, timestamp)
+	r, err := store.PeriodicSnapshots().OpenSnapshot(ctx, timestamp)
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,7 @@ import (
 
 // ServeCommand returns `hone serve`.
 func ServeCommand() *cli.Command {
+	maintenance := coordinator.DefaultMaintenance()
 	return &cli.Command{
 		Name:  "serve",
 		Usage: "run a server: coordinator, object store, gates, SQL and HTTP API",
@@ -79,15 +80,17 @@ Examples:
 			},
 			&cli.DurationFlag{
 				Name:        "snapshot-every",
-				Usage:       "store a snapshot of the state in the lake every `TIME`, such as 1h, for hone cluster restore --latest",
-				DefaultText: "never",
+				Value:       maintenance.SnapshotEvery,
+				Usage:       "store a snapshot of the state in the lake every `TIME`, for hone cluster restore --latest; 0 for never",
+				DefaultText: "1h",
 			},
-			flags.Int("snapshot-keep", 24,
+			flags.Int("snapshot-keep", maintenance.SnapshotsKept,
 				"keep the newest `N` snapshots in the lake, and all objects that they reference"),
 			&cli.DurationFlag{
 				Name:        "gc-every",
+				Value:       maintenance.CollectEvery,
 				Usage:       "garbage-collect the lake every `TIME`; 0 for never",
-				DefaultText: "24h; never in a data directory from an earlier release",
+				DefaultText: "24h",
 			},
 			flags.OptionalFloat("memory",
 				"use up to `GIB` of memory for ingestion, gates and SQL; beyond that, requests wait (backpressure)",
@@ -158,23 +161,22 @@ func serve(c *cli.Context) error {
 	defer func() { withdraw() }()
 
 	return server.Run(c.Context, server.Options{
-		Dir:               c.String("data"),
-		AuditLog:          c.String("audit-log"),
-		Lake:              c.String("lake"),
-		StagingLimit:      int64(staging * (1 << 30)),
-		NoDirectUploads:   c.Bool("no-direct-uploads"),
-		LakeCache:         c.Int64("lake-cache") << 30,
-		CompactPacks:      c.Bool("compact-packs"),
-		Peers:             peers,
-		Listen:            c.String("listen"),
-		Flight:            c.String("flight"),
-		InsecureListen:    c.Bool("insecure-listen"),
-		Hosts:             c.StringSlice("host"),
-		Memory:            memory,
-		Maintenance:       maintenance,
-		DefaultCollection: !c.IsSet("gc-every"),
-		Logger:            worker.Logger(c),
-		Gates:             c.StringSlice("gate-cmd"),
+		Dir:             c.String("data"),
+		AuditLog:        c.String("audit-log"),
+		Lake:            c.String("lake"),
+		StagingLimit:    int64(staging * (1 << 30)),
+		NoDirectUploads: c.Bool("no-direct-uploads"),
+		LakeCache:       c.Int64("lake-cache") << 30,
+		CompactPacks:    c.Bool("compact-packs"),
+		Peers:           peers,
+		Listen:          c.String("listen"),
+		Flight:          c.String("flight"),
+		InsecureListen:  c.Bool("insecure-listen"),
+		Hosts:           c.StringSlice("host"),
+		Memory:          memory,
+		Maintenance:     maintenance,
+		Logger:          worker.Logger(c),
+		Gates:           c.StringSlice("gate-cmd"),
 		Programs: program.Options{
 			Processes:    c.Int("gate-slots"),
 			StartTimeout: c.Duration("start-timeout"),
@@ -214,9 +216,6 @@ func maintenanceOptions(c *cli.Context) (coordinator.Maintenance, error) {
 
 	if m.SnapshotsKept < 1 {
 		return m, usage.Errorf("--snapshot-keep must be at least 1, not %d", m.SnapshotsKept)
-	}
-	if c.IsSet("snapshot-keep") && m.SnapshotEvery == 0 {
-		return m, usage.Errorf("--snapshot-keep needs --snapshot-every, such as 1h")
 	}
 	return m, nil
 }

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -17,6 +18,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"hone/api"
@@ -29,6 +31,11 @@ type Queries interface {
 	Records(ctx context.Context, query string, parameters []byte, to io.Writer) error
 	// Shapes returns the result and parameter schemas of queries without running them.
 	Shapes(ctx context.Context, queries []string) (columns, parameters []*arrow.Schema, err error)
+}
+
+// IsStale reports whether a call has the header consistency=stale, and so may miss the latest changes.
+func IsStale(ctx context.Context) bool {
+	return slices.Contains(metadata.ValueFromIncomingContext(ctx, "consistency"), "stale")
 }
 
 // Options configure a server.

@@ -76,7 +76,7 @@ func TestOnlyItsOwnerActsOnAnAlert(t *testing.T) {
 	prints("alert silence "+private+" --for 7d --reason lamp", "Silenced by ann")
 	wantOpen(0)
 	prints("alerts", "silenced")
-	alerts, err := currentSQL(g.ctx, api.NewWithToken("", ann), "SELECT status, author, reason FROM alerts")
+	alerts, err := api.NewWithToken("", ann).SQL(g.ctx, "SELECT status, author, reason FROM alerts", 0)
 	noError(t, err)
 	requireOutput(t, fmt.Sprint(alerts.Rows), "[silenced ann lamp]")
 	for _, page := range []string{"/attention", "/alerts/" + public, "/models/sorter"} {

@@ -16,7 +16,7 @@ import (
 func checkDashboardRoutes(t *testing.T, c *crew) {
 	count := func(where string) int64 {
 		t.Helper()
-		table, err := currentSQL(c.ctx, c.client, "SELECT count(*) FROM shapes.samples WHERE campaign = 'three' AND "+where)
+		table, err := c.client.SQL(c.ctx, "SELECT count(*) FROM shapes.samples WHERE campaign = 'three' AND "+where, 0)
 		var n int64
 		if err == nil {
 			_, err = fmt.Sscan(fmt.Sprint(table.Rows[0][0]), &n)

@@ -134,7 +134,7 @@ func TestClusterSharesABucket(t *testing.T) {
 		t.Errorf("verify: exit code %d: %s", code, text)
 	}
 
-	now, err := currentSQL(c.ctx, c.client, "SELECT 1")
+	now, err := c.client.SQL(c.ctx, "SELECT 1", 0)
 	if err != nil {
 		t.Fatal(err)
 	}

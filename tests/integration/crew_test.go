@@ -192,15 +192,6 @@ func (c *crew) put(space []byte, policy, campaigns []string) {
 	}
 }
 
-// currentSQL runs a query that sees every change so far. With the sequence 0, a query may miss the newest changes.
-func currentSQL(ctx context.Context, client *api.Client, query string) (api.Table, error) {
-	status, err := client.Status(ctx)
-	if err != nil {
-		return api.Table{}, err
-	}
-	return client.SQL(ctx, query, status.Sequence)
-}
-
 // awaitDataset waits until a version of a dataset is published.
 func (c *crew) awaitDataset(name string, version int) {
 	c.t.Helper()

@@ -76,7 +76,7 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 	published(2)
 	hone("campaign show c", 0, "space shapes@2", "space set to shapes@2 by hone (follow_target: the target has moved)")
 	hone("round explain c 2", 0, "The target has changed since the previous round (space version 2).", "light: low from 13.0% to 78.")
-	answer, err := currentSQL(c.ctx, c.client, "SELECT count(*) FILTER (light = 'low')::INT FROM shapes.samples WHERE campaign = 'c' AND split = 'train' GROUP BY round ORDER BY round")
+	answer, err := c.client.SQL(c.ctx, "SELECT count(*) FILTER (light = 'low')::INT FROM shapes.samples WHERE campaign = 'c' AND split = 'train' GROUP BY round ORDER BY round", 0)
 	if err != nil || len(answer.Rows) != 2 {
 		t.Fatalf("%+v, %v", answer, err)
 	}

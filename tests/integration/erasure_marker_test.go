@@ -215,9 +215,9 @@ func TestAnErasedMarkerIsInNoFileC35(t *testing.T) {
 
 	erase := func(args ...string) { e.try("", 0, "", append(args, "--reason", "request 7", "--yes")...) }
 	erase("sample", "erase", "--space", "people", "--where", `example LIKE 'person-of-%' OR "index" = 1 AND attempt = 0 AND example IS NULL`)
-	erase("outcomes", "delete", "--space", "people", "--table", "all", "--where", `"group" LIKE 'person-of-%'`)
+	erase("outcomes", "delete", "--space", "people", "--where", `"group" LIKE 'person-of-%'`)
 	e.try("", 0, "", "asset", "withdraw", "letter", "--delete", "--reason", "request 7")
-	e.expect("lake gc --replace-snapshots", 0)
+	e.expect("lake gc", 0)
 
 	var left []string
 	deadline := time.Now().Add(30 * time.Second) // the gates follow the purge within a second

@@ -188,7 +188,7 @@ func TestExperimentOnFidelity(t *testing.T) {
 		"net.dark@1 x.dark.eval 40 70.0%", "+10.0 points", "Paired by example")
 	c.expect("budget report --by campaign,cause", cmdutil.ExitOK, "x.dark training 130.000 130.000000 EUR", "x.bright evaluation 130.000 130.000000 EUR", "600.000 600.000000 EUR")
 	c.expect("dataset show x.dark@1", cmdutil.ExitOK, "fidelity=final")
-	table, err := currentSQL(c.ctx, c.client, `SELECT campaign, split, count(*) FROM lab.lineage WHERE settings['fidelity'] = 'final' GROUP BY ALL ORDER BY ALL`)
+	table, err := c.client.SQL(c.ctx, `SELECT campaign, split, count(*) FROM lab.lineage WHERE settings['fidelity'] = 'final' GROUP BY ALL ORDER BY ALL`, 0)
 	if got, want := fmt.Sprint(table.Rows), "[[x.bright evaluation 10] [x.control evaluation 10] [x.dark evaluation 10] [x.dark train 10]]"; err != nil || got != want {
 		t.Errorf("final samples in the lineage: %s, %v; want %s", got, err, want)
 	}

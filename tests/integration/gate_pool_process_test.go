@@ -116,7 +116,7 @@ func TestGatePool(t *testing.T) {
 			t.Errorf("%s has %d faulty samples", dataset, n)
 		}
 	}
-	table, err := currentSQL(c.ctx, c.client, "SELECT DISTINCT judge IN ('g1', 'g2') FROM (SELECT judge FROM shapes.samples UNION SELECT judge FROM shapes.verdicts)")
+	table, err := c.client.SQL(c.ctx, "SELECT DISTINCT judge IN ('g1', 'g2') FROM (SELECT judge FROM shapes.samples UNION SELECT judge FROM shapes.verdicts)", 0)
 	if err != nil || fmt.Sprint(table.Rows) != "[[true]]" {
 		t.Errorf("rows name other judges: %v, %v", table.Rows, err)
 	}

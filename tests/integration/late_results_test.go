@@ -74,7 +74,7 @@ func (c lateTeam) sealTrainedOn(version any, round int, rows int64) {
 
 func (c lateTeam) wantRows(query, want string) {
 	c.t.Helper()
-	table, err := currentSQL(c.ctx, c.client, query)
+	table, err := c.client.SQL(c.ctx, query, 0)
 	if got := fmt.Sprint(table.Rows); got != want || err != nil {
 		c.t.Errorf("%s: %s, want %s; %v", query, got, want, err)
 	}

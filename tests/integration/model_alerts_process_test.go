@@ -129,8 +129,8 @@ func TestAWorseModelIsAnnouncedOnceAcrossAFailoverC49(t *testing.T) {
 	c.postEvaluation(evaluation{model: "sorter@5", set: "test", inLow: 4, byDay: 16})
 	c.expect("outcomes delete --space parts --where eval_set='field-3' --reason request --yes", 0)
 	c.awaitRules()
-	table, err := currentSQL(c.ctx, c.client, "SELECT model_line, count(ended_at), (SELECT list(failures ORDER BY night) FROM model_history h "+
-		"WHERE h.model_line = a.model_line)::VARCHAR FROM alerts a GROUP BY 1 ORDER BY 1")
+	table, err := c.client.SQL(c.ctx, "SELECT model_line, count(ended_at), (SELECT list(failures ORDER BY night) FROM model_history h "+
+		"WHERE h.model_line = a.model_line)::VARCHAR FROM alerts a GROUP BY 1 ORDER BY 1", 0)
 	noError(t, err)
 	if got, want := fmt.Sprint(table.Rows), "[[sorter 1 [20, 20, 20, 156, 20]] [welder 1 [20, 20, 20]]]"; got != want {
 		t.Errorf("SQL has %s, want %s", got, want)

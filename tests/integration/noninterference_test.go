@@ -313,7 +313,7 @@ func outsiderRequests(x *installation, random *rand.Rand) (all []outsiderRequest
 func everyTable(x *installation) outsiderRequest {
 	const listing = `SELECT string_agg(format('SELECT ''{1}'', to_json(t)::VARCHAR FROM "{0}"."{1}" t', table_schema, table_name),
 		' UNION ALL ') FROM information_schema.tables WHERE NOT starts_with(table_name, '_') AND table_name <> 'parts'`
-	union, err := currentSQL(x.ctx, api.NewWithToken("", x.tokens["beta"]), listing)
+	union, err := api.NewWithToken("", x.tokens["beta"]).SQL(x.ctx, listing, 0)
 	noError(x.t, err)
 
 	query := url.QueryEscape(fmt.Sprint(union.Rows[0][0]))

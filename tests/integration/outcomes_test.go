@@ -4,7 +4,6 @@ import (
 	"compress/gzip"
 	"database/sql"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -167,7 +166,7 @@ func TestOutcomesOfTables(t *testing.T) {
 	if posted.Accepted != 1 {
 		t.Fatal(stderr)
 	}
-	code, stdout, stderr = run("sql", "--at-least", fmt.Sprint(posted.Sequence), "select range, distance, distance_2, iou, visible::varchar v, count(*) n from parts.outcomes group by all order by all limit 3")
+	code, stdout, stderr = run("sql", "select range, distance, distance_2, iou, visible::varchar v, count(*) n from parts.outcomes group by all order by all limit 3")
 	want = `{"range":7,"distance":0.25,"distance_2":null,"iou":null,"v":"no","n":1},` +
 		`{"range":null,"distance":null,"distance_2":2.5,"iou":0.75,"v":null,"n":4},{"range":null,"distance":null,"distance_2":7,"iou":null,"v":null,"n":4}`
 	if got := strings.NewReplacer("\n", "", "  {", "{", "[", "", "]", "").Replace(stdout); code != 0 || got != want {

@@ -191,7 +191,7 @@ func findsNothing(g *guarded, outsider string, private, public *team) {
 		g.t.Errorf("the private owner's budget is listed: %s", budgets)
 	}
 
-	tables, err := currentSQL(g.ctx, api.NewWithToken("", outsider), `SELECT string_agg(format('SELECT t::VARCHAR FROM "{}"."{}" t', table_schema, table_name), ' UNION ALL ') FROM information_schema.tables`)
+	tables, err := api.NewWithToken("", outsider).SQL(g.ctx, `SELECT string_agg(format('SELECT t::VARCHAR FROM "{}"."{}" t', table_schema, table_name), ' UNION ALL ') FROM information_schema.tables`, 0)
 	noError(g.t, err)
 	everything := fmt.Sprint(tables.Rows[0][0], " UNION ALL SELECT t::VARCHAR FROM duckdb_columns() t WHERE NOT internal UNION ALL SELECT sql FROM duckdb_views() WHERE NOT internal")
 	for through, text := range map[string]string{"SQL": streamed(g, outsider, everything), "Flight SQL": flown(g, outsider, everything)} {

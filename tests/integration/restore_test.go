@@ -104,8 +104,8 @@ func TestRestoreLatest(t *testing.T) {
 	for _, name := range []string{"first", "second", "restored"} {
 		c.commands[name] = func() *exec.Cmd {
 			args := []string{"serve", "--data", c.data(strings.Replace(name, "second", "first", 1)), "--lake", lake, "--listen", address}
-			if name == "second" {
-				args = append(args, "--snapshot-every", "1h") // takes one at once, because there is none
+			if name == "first" { // the second takes a snapshot at once, because there is none
+				args = append(args, "--snapshot-every", "0")
 			}
 			return exec.Command(honeBinary(t), args...)
 		}
@@ -114,7 +114,7 @@ func TestRestoreLatest(t *testing.T) {
 	c.start("first")
 	c.put(shapes.SpaceDocument, nil, nil)
 	c.kill("first")
-	refused(t, cmdutil.ExitNotFound, "--snapshot-every", restore...)
+	refused(t, cmdutil.ExitNotFound, "no usable snapshot", restore...)
 
 	c.start("second")
 	c.await("a snapshot", func() error {

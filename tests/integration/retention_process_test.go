@@ -214,14 +214,7 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 	s.published(1)
 	s.importTexts("real", "--split train", "a", "b")
 	s.expect("dataset publish both --from c@1 --from real@1", 0)
-	serve := s.commands["server"]
-	s.commands["server"] = func() *exec.Cmd {
-		cmd := serve()
-		cmd.Args = append(cmd.Args, "--snapshot-every", "8760h") // and one at the start
-		return cmd
-	}
-	s.kill("server")
-	s.start("server")
+	s.expect("cluster snapshot --to "+s.data("monday.snapshot"), 0)
 	remove(cmdutil.ExitConflict, "real@1 is used by the mixture both@1", "dataset", "delete", "real")
 	remove(cmdutil.ExitConflict, "c@1 is used by the running campaign c (it publishes the dataset); c@1 is used by the mixture both@1", "dataset", "delete", "c@1")
 	remove(cmdutil.ExitConflict, "close it first", "campaign", "delete", "c")
@@ -249,20 +242,19 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 	remove(0, "c@2", "dataset", "delete", "c@2")
 	s.expect("lake gc", 0, "7 deletions purged")
 	s.expect("lake deletions", 0, "real 2 0 except from snapshots")
-	s.expect("lake gc --replace-snapshots", 0)
-	s.expect("lake deletions", 0, "real 2 0 yes")
 	s.expect("dataset verify c@3", 0, "30 of 30")
 
 	// An erased sample is generated again.
 	remove(0, "erased from c@3", "sample", "erase", s.query("SELECT min(digest) FROM shapes.samples"))
 	s.awaitDataset("c.revised", 1)
 	s.expect("lake gc", 0)
+	s.expect("lake deletions", 0, "real 2 0 yes")
 	s.expect("dataset verify c@3", 0, "29 of 30")
 	s.expect("dataset verify c.revised@1", 0, "30 of 30")
 
 	remove(0, "dataset versions c@3, c.revised@1 samples 30", "campaign", "delete", "c")
 	s.holds("(SELECT count(*) FROM shapes.samples) + (SELECT count(*) FROM rounds) + (SELECT count(*) FROM campaigns) = 0")
-	s.expect("lake gc --replace-snapshots", 0)
+	s.expect("lake gc", 0)
 	s.expect("lake deletions", 0, "campaign c 30 0 yes")
 	for _, folder := range []string{"packs", "manifests", "evidence"} {
 		if left, _ := filepath.Glob(filepath.Join(s.data("server"), "lake", folder, "*/*/*")); len(left) > 0 {

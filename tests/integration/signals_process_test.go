@@ -52,7 +52,7 @@ func (s signals) published(n int) {
 // query returns the rows of a query as lines of CSV.
 func (s signals) query(format string, args ...any) string {
 	s.t.Helper()
-	answer, err := currentSQL(s.ctx, s.client, fmt.Sprintf(format, args...))
+	answer, err := s.client.SQL(s.ctx, fmt.Sprintf(format, args...), 0)
 	if err != nil {
 		s.t.Fatal(err)
 	}

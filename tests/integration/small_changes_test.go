@@ -232,7 +232,7 @@ func TestAPurgeRemovesAnErasedSampleFromTheIndexOfDuplicatesC35(t *testing.T) {
 	}
 
 	d.replace("sample erase "+digest.String()+" --reason asked --yes", 1)
-	d.expect("lake gc --replace-snapshots", 0)
+	d.expect("lake gc", 0)
 
 	if isIndexed() || len(d.objects(".run")) == 0 {
 		t.Errorf("the sample is still in the index, or the index is gone: %q", d.objects(".run"))

@@ -124,7 +124,7 @@ func trainUntilTheEnd(c *crew, space, name string) error {
 // postResults posts an outcome and a score for each sample of a round, and seals the model. It fails at light=a.
 func postResults(c *crew, space, campaign string, round int) error {
 	const query = "SELECT digest, light = 'a', split = 'train' FROM %s.samples WHERE campaign = '%s' AND round = %d"
-	samples, err := currentSQL(c.ctx, c.client, fmt.Sprintf(query, space, campaign, round))
+	samples, err := c.client.SQL(c.ctx, fmt.Sprintf(query, space, campaign, round), 0)
 	if err != nil {
 		return err
 	}

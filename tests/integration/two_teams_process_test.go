@@ -111,7 +111,7 @@ func TestTwoTeamsAcrossFailovers(t *testing.T) {
 	}
 	g.printedBy(g.client.Token, "sample", "erase", "--space", "hushspace", "--where", "example LIKE '"+person+"%'", "--reason", "hushrequest", "--yes")
 	failOver()
-	g.printedBy(g.client.Token, "lake", "gc", "--replace-snapshots")
+	g.printedBy(g.client.Token, "lake", "gc")
 	failOver()
 	findsNothing(g, public.token, private, public)
 	g.awaitNoFilesWith(person, everywhere...)

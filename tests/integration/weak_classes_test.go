@@ -50,8 +50,8 @@ func TestThePageLeadsFromAWeakClassToItsSamples(t *testing.T) {
 	c.expect("report x.hone --to -", cmdutil.ExitOK, "6 extra", "0.4000 → 0.6000")
 	c.expect("round replay x.hone", cmdutil.ExitOK)
 
-	causes, err := currentSQL(c.ctx, c.client, fmt.Sprintf(
-		"SELECT example FROM lab.lineage_of('%s') WHERE campaign = 'x.hone'", list.Samples[0].Digest))
+	causes, err := c.client.SQL(c.ctx, fmt.Sprintf(
+		"SELECT example FROM lab.lineage_of('%s') WHERE campaign = 'x.hone'", list.Samples[0].Digest), 0)
 	if got := fmt.Sprint(causes.Rows); err != nil || got != "[[(class) Hex nut]]" {
 		t.Errorf("the sample's lineage has the outcomes %s, %v", got, err)
 	}

@@ -40,7 +40,7 @@ func TestWebhookOnASecureServerC36(t *testing.T) {
 		t.Fatal("nothing is announced")
 	}
 
-	table, err := currentSQL(g.ctx, api.NewWithToken("", operator), "SELECT * FROM audit")
+	table, err := api.NewWithToken("", operator).SQL(g.ctx, "SELECT * FROM audit", 0)
 	noError(t, err)
 	audit := fmt.Sprint(table.Rows)
 	requireOutput(t, audit, "put-webhook")

@@ -7,12 +7,14 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/google/renameio/v2"
 
 	"hone/api"
 	"hone/api/author"
+	"hone/coordinator"
 	"hone/internal/invalid"
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
@@ -30,6 +32,9 @@ const (
 	DefaultAddress = "127.0.0.1:7070"
 	// AnyFreePort is a loopback address whose port the system chooses.
 	AnyFreePort = "127.0.0.1:0"
+
+	// snapshotsKept is small, because every command that changes the project's data leaves a snapshot.
+	snapshotsKept = 2
 )
 
 // DefaultAddressIsFree reports whether nothing listens at [DefaultAddress].
@@ -78,6 +83,8 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 	ready := make(chan string, 1)
 	options.Dir = cmp.Or(options.Dir, project.InRoot(ServerDir))
 	options.Project = true
+	options.Maintenance = coordinator.DefaultMaintenance()
+	options.Maintenance.SnapshotsKept = snapshotsKept
 	options.Renders = reuse.Renders
 	options.RealSets = realimages.Load
 	options.Ready = func(url string) { ready <- url }
@@ -103,6 +110,17 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 		}
 		return Server{URL: url, Client: client, Stop: stop}, nil
 	}
+}
+
+// PurgeErasures collects garbage if an erasure awaits its purge. A project's server rarely runs at the time of the daily
+// collection.
+func PurgeErasures(ctx context.Context, client *api.Client) error {
+	list, err := client.DeletionList(ctx)
+	isPending := func(d api.Deletion) bool { return !d.Purged && (d.Kind == "samples" || d.Kind == "rows") }
+	if err == nil && slices.ContainsFunc(list.Deletions, isPending) {
+		_, err = client.CollectLake(ctx, api.Collect{})
+	}
+	return err
 }
 
 // forgetToken unsets the user's token, which is for another server.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"io"
 	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -156,16 +157,28 @@ func (c *routes) confirmClock(ctx context.Context, _ *struct{}) (api.Cluster, er
 }
 
 func (c *routes) snapshot(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
-	snapshot, err := c.Node.Snapshot()
+	encode, err := c.takeSnapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
 
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		response.SetHeader("Content-Type", "application/octet-stream")
-		if err := snapshot.Encode(response.BodyWriter()); err != nil {
+		if err := encode(response.BodyWriter()); err != nil {
 			c.Logger.Warn("snapshot download aborted", "error", err)
 			panic(http.ErrAbortHandler) // a truncated snapshot must not look complete
 		}
 	}}, nil
+}
+
+// takeSnapshot leaves the lake alone for a stale read, which must work without a leader and without the lake.
+func (c *routes) takeSnapshot(ctx context.Context) (encode func(io.Writer) error, _ error) {
+	if !route.IsStale(ctx) {
+		return c.Coordinator.SaveSnapshot(ctx)
+	}
+	snapshot, err := c.Node.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	return snapshot.Encode, nil
 }
