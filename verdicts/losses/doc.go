@@ -6,5 +6,6 @@
 //
 // # Invariants guarded here
 //
-// A model that is nowhere worse has a significant loss in at most 5 % of comparisons, for any number of cells.
+// A loss of a whole set is found if its interval excludes zero. A model that is nowhere worse has a significant loss in
+// at most about 5 % of comparisons, for any number of cells.
 package losses

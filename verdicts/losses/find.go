@@ -7,30 +7,65 @@ import (
 	"hone/internal/lists"
 )
 
-// The shares of the significance level. Whole sets have their own, so that many classes do not hide a small loss in
-// all of them. The sum is below 5 %, because the tests of large cells are approximate.
+// The one-sided significance levels. The first whole set has that of its 95 % interval, and all further ones share as
+// much again. The slices get the rest of about 5 %: these levels add up to more, but the tests of counts do not use up
+// theirs, and a slice often loses together with its set.
 const (
-	overallAlpha = 0.015
-	sliceAlpha   = 0.03
+	intervalAlpha    = 0.025
+	sliceAlpha       = 0.03
+	sharedSliceAlpha = 0.01 // beside several whole sets
+	// testableP is the lowest p-value of five groups that differ. Fewer are often all worse by chance.
+	testableP = 1. / 32
 )
 
-// Find reports for each cell whether the new model is worse in it.
+// Alphas returns for each cell of a whole set the two-sided level of the interval that decides on it. A set in which
+// the models hardly differ can show no loss, so it takes nothing from the others.
+func Alphas(cells []Cell) []float64 {
+	alphas := lists.Map(cells, func(Cell) float64 { return 2 * intervalAlpha })
+	tested := testableSets(cells)
+	for _, i := range tested[min(1, len(tested)):] {
+		alphas[i] /= float64(len(tested) - 1)
+	}
+	return alphas
+}
+
+// testableSets returns the positions of the cells of whole sets that could show a loss.
+func testableSets(cells []Cell) (positions []int) {
+	for i := range cells {
+		c := &cells[i]
+		if c.IsOverall && c.Kind != Total && c.Groups() > 0 && c.significance().lowestP <= testableP {
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+// Find reports for each cell whether the new model is worse in it. The most important set must come first.
 func Find(cells []Cell) []bool {
 	isWorse := make([]bool, len(cells))
-	var overall, ofSlices []test
+	var ofSlices []test
 	for i := range cells {
 		switch c := &cells[i]; {
 		case c.Groups() == 0:
 		case c.Kind == Total:
-			isWorse[i] = c.Loss(overallAlpha).Expected > c.Tolerance
-		case c.IsOverall:
-			overall = append(overall, test{i, c.significance()})
-		default:
+			isWorse[i] = c.Loss(intervalAlpha).Expected > c.Tolerance
+		case !c.IsOverall:
 			ofSlices = append(ofSlices, test{i, c.significance()})
 		}
 	}
 
-	for _, t := range slices.Concat(significant(overall, overallAlpha), significant(ofSlices, sliceAlpha)) {
+	// The exact test also finds the losses of groups whose unequal sizes widen the interval.
+	alphas := Alphas(cells)
+	sets := testableSets(cells)
+	for _, i := range sets {
+		isWorse[i] = cells[i].Loss(alphas[i]).Lower > 0 || cells[i].significance().p <= alphas[i]/2
+	}
+
+	alpha := sliceAlpha
+	if len(sets) > 1 {
+		alpha = sharedSliceAlpha
+	}
+	for _, t := range significant(ofSlices, alpha) {
 		isWorse[t.cell] = true
 	}
 	return isWorse

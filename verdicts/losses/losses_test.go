@@ -53,6 +53,68 @@ func (w world) cells(random *rand.Rand) []Cell {
 	return cells
 }
 
+// pairedSet returns a set of 400 examples, of which the new model loses and gains some.
+func pairedSet(lost, gained int) Cell {
+	one := [2]float64{1, 1}
+	return Cell{IsOverall: true, Tallies: []Tally{
+		{Groups: lost, Rows: one, Cost: [2]float64{0, 1}},
+		{Groups: gained, Rows: one, Cost: [2]float64{1, 0}},
+		{Groups: 400 - lost - gained, Rows: one},
+	}}
+}
+
+func TestALossIsBlockedIfItsIntervalExcludesZero(t *testing.T) {
+	for lost := range 60 {
+		for gained := range 60 {
+			set := pairedSet(lost, gained)
+			isShown := set.Loss(.05).Lower > 0
+			alone := Find([]Cell{set})[0]
+			asSecond := Find([]Cell{pairedSet(20, 20), set, pairedSet(1, 1)})[1]
+			asFirst := Find([]Cell{set, pairedSet(20, 20), pairedSet(20, 20)})[0]
+			if alone != isShown || asSecond != isShown || asFirst != isShown {
+				t.Errorf("%d lost and %d gained: blocked %t, %t and %t", lost, gained, alone, asSecond, asFirst)
+			}
+		}
+	}
+}
+
+// The figures are in bench/SIMULATIONS.md.
+func TestTheGateBlocksAboutOneInTwentyEqualModelsOnAnyNumberOfSets(t *testing.T) {
+	long.Large(t)
+	const comparisons = 10_000
+	ofClasses := world{Failures, 10, 50, 1, 0, 0}
+	for i, c := range []struct {
+		name string
+		sets []world
+	}{
+		{"one set of 400 without classes", []world{{Failures, 1, 400, 1, 0, 0}}},
+		{"one set of 10 classes of 50", []world{ofClasses}},
+		{"one set of 10 classes of 500", []world{{Failures, 10, 500, 1, 0, 0}}},
+		{"two sets of 10 classes of 50", []world{ofClasses, ofClasses}},
+		{"five sets of 10 classes of 50", slices.Repeat([]world{ofClasses}, 5)},
+		{"two sets of 10 classes of 500", slices.Repeat([]world{{Failures, 10, 500, 1, 0, 0}}, 2)},
+		{"a night: 2 classes of 100, and of 10 random labels", []world{{Failures, 2, 100, 1, 0, 0}, {Failures, 2, 10, 1, 0, 0}}},
+		{"a night: 10 classes of 50, and of 20 random labels", []world{ofClasses, {Failures, 10, 20, 1, 0, 0}}},
+	} {
+		random := rand.New(rand.NewPCG(2, uint64(i)))
+		blocked := 0
+		for range comparisons {
+			var cells []Cell
+			for _, set := range c.sets {
+				all := set.cells(random)
+				cells = append(cells, lists.Head(all, 1+set.classes*min(1, set.classes-1))...) // one class is no slice
+			}
+			if slices.Contains(Find(cells), true) {
+				blocked++
+			}
+		}
+		t.Logf("%s: %.1f %% blocked", c.name, 100*float64(blocked)/comparisons)
+		if blocked > 0.06*comparisons {
+			t.Errorf("%s: want at most 6 %%", c.name)
+		}
+	}
+}
+
 // The figures are in bench/SIMULATIONS.md.
 func TestTheGateBlocksOnlyWorseModels(t *testing.T) {
 	long.Medium(t)
