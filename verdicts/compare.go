@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/statistics"
@@ -104,6 +105,8 @@ type Result struct {
 	// missing outcomes leave the result undecided.
 	missing          [2]int64
 	dependsOnMissing bool
+	// rivalTests names the tests of which any may be the one that counts, if there are several.
+	rivalTests []string
 
 	Set Set
 	// Sides holds the models, as in [Request].
@@ -151,6 +154,7 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 			return Result{}, fmt.Errorf("count the outcomes on %s: %w", describe(set.Name), err)
 		}
 		if usable {
+			out.rivalTests = rivalTests(set, sets)
 			out.allowForMissing()
 			r.warn(&out)
 			return out, nil
@@ -160,6 +164,20 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 	return Result{}, invalid.Errorf("eval_set", "%s and %s share fewer than %d independent examples of %s",
 		r.Sides[1][0], r.Sides[0][0], r.minGroups(), strings.Join(skipped, " or ")).
 		WithRemedy("%s", sameSetRemedy)
+}
+
+// testPrefix begins the names under which a callback posts several tests, if the script has not chosen one.
+const testPrefix = "held-out-"
+
+// rivalTests returns the names of all such tests if the chosen set is one of several, and otherwise nil.
+func rivalTests(chosen Set, sets []Set) []string {
+	isTest := func(set Set) bool { return set.Used == "" && strings.HasPrefix(set.Name, testPrefix) }
+	isChosenTest := func(set Set) bool { return set.Name == strings.TrimSuffix(testPrefix, "-") }
+	tests := lists.Filter(sets, isTest)
+	if !isTest(chosen) || len(tests) < 2 || slices.ContainsFunc(sets, isChosenTest) {
+		return nil
+	}
+	return lists.Map(tests, func(set Set) string { return set.Name })
 }
 
 // check rejects a request with an empty side, a repeated model, or models that define a failure differently.

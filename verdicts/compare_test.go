@@ -4,9 +4,11 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/statistics"
 )
@@ -106,5 +108,19 @@ func TestManyExamples(t *testing.T) {
 	}
 	if s := counts[0].Target; len(asked) != 4 || s.Examples != 800 || s.Groups[0] != 400 || s.K[0] != 120 || s.Runs[1][0].K != 40 || s.Products[3][0] != 20 {
 		t.Errorf("%d different queries counted %+v", len(asked), s)
+	}
+}
+
+func TestAVerdictDoesNotChooseAmongTheTestsOfACallback(t *testing.T) {
+	for names, want := range map[string]int{
+		"held-out-of-120 held-out-of-50":          2,
+		"held-out-of-120 validation":              0,
+		"held-out-of-120 held-out-of-50 held-out": 0,
+		"day night": 0,
+	} {
+		sets := lists.Map(strings.Fields(names), func(name string) Set { return Set{Name: name} })
+		if got := rivalTests(sets[0], sets); len(got) != want {
+			t.Errorf("%s: got the rivals %v", names, got)
+		}
 	}
 }

@@ -174,7 +174,9 @@ func (r *Request) Campaigns(ctx context.Context, pairs []Pair) (Result, error) {
 
 	result, err := r.Compare(ctx)
 	result.request = r
-	if !result.HeldOut { // steering towards the test examples would pass for a gain
+
+	// Steering towards the test examples would pass for a gain, and the choice among several tests would be a guess.
+	if !result.HeldOut || result.rivalTests != nil {
 		result.Conclusion = Undecided
 		result.MoreSeeds = 0
 	}

@@ -147,6 +147,9 @@ func (r *Result) Outlook() string {
 	case !r.HeldOut:
 		return "Only held-out examples give a verdict, so more seeds will not decide. " +
 			"Report a further evaluation set, of examples that neither train nor steer."
+	case r.rivalTests != nil:
+		return fmt.Sprintf("The models have several tests (%s). For the verdict on one, run hone experiment show with "+
+			"--eval-set %s.", humanize.List(r.rivalTests), r.rivalTests[0])
 	case r.dependsOnMissing && r.wholeSet:
 		return classRemedy
 	case r.dependsOnMissing:

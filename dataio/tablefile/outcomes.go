@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -245,14 +244,11 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 // value for all rows instead of a column. The caller posts that value.
 func isCaptureField(name string) bool { return name == "captured_at" || name == "captured_by" }
 
-// sendsCapture reports whether a column that is named like a capture field is taken for it. Scripts may rely on
-// --ignore '*' to leave such a column out, or use it for another field.
+// sendsCapture reports whether a column that is named like a capture field is taken for it. Without the day and
+// the source, a later example would correct an earlier one of its name. A training's results have no use for either.
 func (o *OutcomeNames) sendsCapture(f *TableFile, c *FileColumn, field string, isMapped bool) bool {
 	flag := strings.ReplaceAll(field, "_", "-")
-	isIgnored := o.IgnoreUnmatched && !isMapped && o.Named[field] == ""
-	if isIgnored && !o.KeepClasses {
-		f.notef("%s: the column is ignored; --%s %s uses it.", c.Name, flag, humanize.ShellQuote(c.Name))
-	}
+	isIgnored := o.IgnoreUnmatched && o.KeepClasses && o.Named[field] == ""
 	if value := o.Named[field]; value != "" && f.Column(value) == nil && !isMapped {
 		f.notef("%s: the column is ignored, because --%s gives all rows the value %q.", c.Name, flag, value)
 	}

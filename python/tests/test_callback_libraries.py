@@ -214,7 +214,7 @@ def test_transformers_name_their_sets_and_the_kept_model(launch, kind):
         "one set": (lambda t: (t.evaluate(), t.predict(val)), {"held-out": 0.8}, "'same_as', 'hone-validation.json'"),
         "two tests": (
             lambda t: (t.predict(test), t.predict(other)),
-            {"held-out": 0.6, "held-out-of-4": 0.6},
+            {"held-out": None, "held-out-of-4": 0.6},
             '{"held-out-of-4": "held-out"}',
         ),
     }
@@ -276,10 +276,10 @@ def test_lightning_names_its_sets(launch):
         ),
         "two tests": (
             lambda t: fit(t, val, {"day": other, "night": test}),
-            {"held-out": 0.3, "night": 0.6},
+            {"held-out": None, "day": 0.3, "night": 0.6},
             '{"night": "held-out"}',
         ),
-        "streams": (lambda t: fit(t, val, stream(0.6), stream(0.3)), {"held-out": 0.6}, "the first test"),
+        "streams": (lambda t: fit(t, val, stream(0.6), stream(0.3)), {"held-out": None}, "each of the tests"),
         "declared": (lambda t: fit(t, val, {"day": other, "night": test}), right | {"day": 0.3}, ""),
         "begun": (lambda t: fit(t, val, {"val": val, "test": test}), {"held-out": 0.8}, "--fresh"),
         "best": (keep_best, {"validation": 0.7}, "ckpt_path"),

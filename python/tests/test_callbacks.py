@@ -4,19 +4,23 @@ import json
 import math
 import pickle
 import socket
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
 import hone
 from fake_trainer import evaluate, with_callback
-from hone._trainers import destinations, outbox
+from hone._trainers import destinations, outbox, waiting
 from hone._trainers.figures import select
 from parts import FIGURES, posted, with_space
 
 
 @pytest.fixture
-def flush(monkeypatch):
+def flush(monkeypatch, tmp_path):
     """Does what the end of the process does."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     monkeypatch.setattr(destinations, "outbox", outbox.Outbox())
     return destinations.outbox.flush
 
@@ -66,14 +70,14 @@ def test_other_data_do_not_count_as_the_validation_set(parts, flush):
 
 
 @pytest.mark.parametrize(
-    ("tests", "expected", "other"),
+    "tests",
     [
-        ([(0.6, 120), (0.3, 50)], 0.6, "held-out-of-50"),
-        ([(0.5, 120), (0.3, 50), (0.6, 120)], 0.6, "held-out-of-50"),  # the first set is tested again
-        ([(0.8, 20), (0.6, 120), (0.3, 50)], 0.6, "held-out-of-20"),  # the first test has the validation data
+        [(0.6, 120), (0.3, 50)],
+        [(0.5, 120), (0.3, 50), (0.6, 120)],  # the first set is tested again
+        [(0.8, 20), (0.6, 120), (0.3, 50)],  # the first test has the validation data
     ],
 )
-def test_of_several_tests_the_first_on_new_data_counts(tmp_path, monkeypatch, caplog, *, tests, expected, other):
+def test_of_several_tests_none_counts_until_the_project_names_its_file(tmp_path, monkeypatch, caplog, tests):
     monkeypatch.setenv("HONE_RESULTS", str(tmp_path))
     model = with_callback()
     evaluate(model, 0.8, examples=20, classes=0)
@@ -83,19 +87,46 @@ def test_of_several_tests_the_first_on_new_data_counts(tmp_path, monkeypatch, ca
     def saved(name):
         return json.loads((tmp_path / f"hone-{name}").read_text())
 
-    assert saved("held-out.json") == saved("held-out-of-120.json") == {"map": expected}
-    assert other in saved("held-out.json.note")["warning"]
-    assert other in caplog.text
+    assert not (tmp_path / "hone-held-out.json").exists()
+    assert saved("held-out-of-120.json") == {"map": 0.6}
+    assert {"hone-held-out-of-120.json", "hone-held-out-of-50.json"} <= set(saved("held-out.json.note")["choices"])
+    assert "held-out-of-50" in caplog.text
 
 
-def test_a_job_of_an_experiment_posts_only_the_first_of_two_tests(parts, monkeypatch):
+def test_a_job_of_an_experiment_posts_two_tests_under_their_own_names(parts, monkeypatch):
     with hone.Run(parts.url, space="parts", model="twice@1") as run:
         monkeypatch.setenv("HONE_ARM", "hone")
         model = with_callback(run=run)
         evaluate(model, 0.6, "test", 120, classes=0)
         evaluate(model, 0.3, "test", 50, classes=0)
 
-    assert posted(parts, "twice") == {("1", "held-out"): {"(whole set)": 0.6}}
+    assert posted(parts, "twice") == {
+        ("1", "held-out-of-120"): {"(whole set)": 0.6},
+        ("1", "held-out-of-50"): {"(whole set)": 0.3},
+    }
+
+
+@pytest.mark.parametrize("later", ["callback", "command"])
+def test_results_outlast_a_process_that_dies_while_the_server_is_down(new_server, flush, monkeypatch, later):
+    server = with_space(new_server())
+    server.kill()
+    monkeypatch.setenv("PYTHONPATH", f"{Path(__file__).parent}:{Path(hone.__file__).parent.parent}")
+    training = (
+        "import os, sys; from fake_trainer import evaluate, with_callback;"
+        "evaluate(with_callback(space='parts', model='died', server=sys.argv[1])); os._exit(0)"
+    )
+    subprocess.run([sys.executable, "-c", training, server.url], check=True)
+    server.start()
+    assert not waiting.WaitingFiles().adopt("another-server:7777")
+
+    if later == "callback":
+        evaluate(with_callback(space="parts", model="next", server=server.url))
+        flush()
+    else:
+        subprocess.run([sys.executable, "-m", "hone.outbox", server.url], check=True)
+
+    assert list(posted(server, "died").values()) == [FIGURES]
+    assert not list(waiting.root().iterdir())
 
 
 def test_results_outlast_a_hanging_and_a_stopped_server(new_server, flush, monkeypatch, caplog):
@@ -110,7 +141,7 @@ def test_results_outlast_a_hanging_and_a_stopped_server(new_server, flush, monke
             patch.setattr(outbox, "FLUSH_TIMEOUT", 0.01)
             flush()
     assert caplog.text.count("before the process ended") == 2
-    assert '{"label": "bolt", "map": 0.9}' in caplog.text
+    assert "python -m hone.outbox" in caplog.text
 
     server.start()
     flush()

@@ -67,11 +67,11 @@ def test_daily_runs_of_one_version_are_dated_and_corrected(server: Server) -> No
     assert found == [(4, "east", 2), (5, "east", 3), (6, "west", 1)]
 
 
-def test_an_ignored_capture_column_is_reported_once(server: Server, caplog: pytest.LogCaptureFixture) -> None:
-    frame = pd.DataFrame({"id": ["a"], "correct": [True], "captured_at": ["2024-03-04"], "captured_by": ["west"]})
-    with hone.Run(server.url, space="shapes", model="framed@1") as run:
-        for eval_set in "first", "second":
-            run.log_frame(frame, example="id", eval_set=eval_set, captured_by="captured_by")
+def test_the_capture_columns_of_a_frame_count(server: Server) -> None:
+    for day, correct in (4, False), (5, True):
+        captured = {"captured_at": [pd.Timestamp(2024, 3, day)], "captured_by": ["west"]}
+        with hone.Run(server.url, space="shapes", model="framed@1") as run:
+            run.log_frame(pd.DataFrame({"id": ["a"], "correct": [correct], **captured}), example="id")
 
-    assert caplog.text.count('pass captured_at="captured_at"') == 1
-    assert "captured_by" not in caplog.text
+    rows = "SELECT day(captured_at), captured_by, correct FROM shapes.current_outcomes WHERE model_line = 'framed'"
+    assert select(server, rows + " ORDER BY ALL") == [(4, "west", False), (5, "west", True)]

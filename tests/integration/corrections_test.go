@@ -145,7 +145,8 @@ func TestDatedAndCorrectedResults(t *testing.T) {
 	})
 
 	run("a script may ignore such a column or use it otherwise", func(c resultsTeam) {
-		c.tryPush("example,correct,captured_at a,true,dawn", "--ignore *", 0, "--captured-at captured_at uses it")
+		c.tryPush("example,correct,captured_at a,true,dawn", "--ignore *", 1, "dawn")
+		c.tryPush("example,correct,captured_at a,true,dawn", "--ignore captured_at", 0, "accepted")
 		c.tryPush("example,correct,captured_at b,true,dawn", "--group captured_at", 0, "accepted")
 	})
 

@@ -29,10 +29,12 @@ type callbackNote struct {
 	// SameAs is the file of a set with the same data.
 	SameAs string `json:"same_as"`
 	// Last is the file of the set that has this one's name by its position. A project that also names all the Rivals
-	// means that set. Without rivals, it does so unless the set steers.
+	// means that set.
 	Last   string
 	Rivals []string
-	// IsDefault says that the set is the first of several tests. A project that names the others needs no warning.
+	// Choices are the files of the tests of which any may be the set.
+	Choices []string
+	// IsDefault says that a project's older copy of the package has taken the first of several tests.
 	IsDefault bool `json:"is_default"`
 }
 
@@ -53,12 +55,20 @@ func (s *scriptResults) followNote(set, source string) (string, error) {
 	if namesRivals {
 		source = cmp.Or(note.Last, source)
 	}
-	if note.Problem != "" && !project.Exists(filepath.Join(s.resultsDir, source)) {
+	isMissing := note.Problem != "" && !project.Exists(filepath.Join(s.resultsDir, source))
+	switch {
+	case isMissing && note.Choices != nil:
+		return "", severalTestsError(set, note.Choices)
+	case isMissing:
 		return "", errors.New(humanize.Printable(fmt.Sprintf("the callback left no %s: %s. "+
 			"Or name that set's file under outcomes, as hone-SET.json", source, note.Problem)))
-	}
-	if steers || note.Warning == "" || (note.IsDefault && namesRivals) {
+	case note.IsDefault && !namesRivals:
+		return "", severalTestsError(set, append([]string{note.Last}, note.Rivals...))
+	case steers || note.Warning == "" || note.IsDefault:
 		return source, nil
+	case !hasRivals && note.Last != "" && isOmitted(note.Last):
+		return "", errors.New(humanize.Printable(fmt.Sprintf("the last validation had other data than %s. If it is the test, "+
+			"write outcomes: {%s: %s} in hone.yaml. Otherwise add it there under another name", source, set, note.Last)))
 	}
 
 	for other, file := range sets {
@@ -67,11 +77,16 @@ func (s *scriptResults) followNote(set, source string) (string, error) {
 				"test the model on other examples", source, humanize.Printable(note.Warning))
 		}
 	}
-	if !hasRivals {
-		source = cmp.Or(note.Last, source)
-	}
 	if s.readings.isNew(set + note.Warning) {
 		s.Warn(humanize.Printable(fmt.Sprintf("%s (%s): %s.", source, set, note.Warning)))
 	}
 	return source, nil
+}
+
+// severalTestsError names the line that chooses a test without another training, unlike the callback's own argument.
+func severalTestsError(set string, files []string) error {
+	files = lists.Filter(files, func(file string) bool { return file != "" })
+	lines := lists.Map(files, func(file string) string { return fmt.Sprintf("outcomes: {%s: %s}", set, file) })
+	return errors.New(humanize.Printable(fmt.Sprintf("the training has several tests, of which any may be %s: "+
+		"name its file in hone.yaml, with %s", set, strings.Join(lines, " or "))))
 }

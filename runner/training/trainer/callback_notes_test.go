@@ -21,11 +21,13 @@ func TestACallbacksNoteDecidesWhichFileGivesTheVerdict(t *testing.T) {
 	for name, c := range map[string]struct{ note, validation, want, warning string }{
 		"an unclear test":       {note: unclear, want: "pass eval_sets"},
 		"its rival has a name":  {note: unclear, validation: "second.json", want: "first.json<nil>"},
-		"the first of two":      {note: first, want: "test.json<nil>", warning: "second"},
+		"the first of two":      {note: first, want: "outcomes: {held-out: second.json}"},
+		"several tests":         {note: `{"problem": "several", "choices": ["a.json", "b.json"]}`, want: "outcomes: {held-out: b.json}"},
 		"the second has a name": {note: first, validation: "second.json", want: "first.json<nil>"},
 		"the data that steer":   {note: same, validation: "v.json", want: "cannot give"},
 		"data that do not":      {note: same, want: "test.json<nil>", warning: "same"},
-		"data of the same size": {note: other, want: "first.json<nil>", warning: "other"},
+		"data of the same size": {note: other, want: "outcomes: {held-out: first.json}"},
+		"those have a name":     {note: other, validation: "first.json", want: "test.json<nil>", warning: "other"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -12,7 +12,7 @@ from typing import Any
 from ..errors import HoneError
 from .rows import CONVERTERS, MEMBERS, plain, text, yes_or_no
 
-# A column that is named like a field of an outcome is posted automatically, except for these fields.
+# A column that is named like a field of an outcome is posted automatically. These fields have rules of their own.
 OPT_IN_FIELDS = ("example", "scenario", "label", "prediction", "reward", "reward_spread", "captured_at", "captured_by")
 AUTOMATIC_FIELDS = [name for name in MEMBERS if name not in OPT_IN_FIELDS]
 
@@ -27,13 +27,11 @@ def lines(
     label: str | None = None,
     prediction: str | None = None,
     capture: Mapping[str, object] | None = None,
-    on_ignored: Callable[[str], None] = lambda _: None,
 ) -> Iterator[list[bytes]]:
     """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column.
 
     ``example``, ``metrics``, ``label`` and ``prediction`` name columns. ``scenario`` lists the columns of factors, or
     maps each factor to its column. ``capture`` maps fields to a column, or else to a value for all rows.
-    ``on_ignored`` is called for each column that is named like a capture field, and is left out.
     """
     factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
     available = [str(name) for name in frame.columns]
@@ -59,9 +57,9 @@ def lines(
     capture = capture or {}
     wanted |= {name: value for name, value in capture.items() if isinstance(value, str) and value in available}
     for name in ("captured_at", "captured_by"):
-        is_used = name in (*wanted, *wanted.values(), *factors.values())
+        is_used = name in (*capture, *wanted.values(), *factors.values())
         if name in unclaimed and not is_used:
-            on_ignored(name)
+            wanted[name] = name
 
     for column in (*wanted.values(), *factors.values()):
         if column not in available:

@@ -166,7 +166,6 @@ class Run(Posting):
         self._reported = False  # whether the server has this run's row count, which a sibling leaves to the last one
         self._warned_of_drop = False
         self._warned_of_fork = False
-        self._warned_of_columns: set[str] = set()
 
         # The other processes of the evaluation. Siblings are processes without ranks that share a parent.
         self._pid = os.getpid()  # differs from os.getpid() in a forked child, which has no posting thread
@@ -233,8 +232,8 @@ class Run(Posting):
 
         ``label`` and ``prediction`` are the columns of the true and the predicted class. By default, columns of these
         names are included only if there is neither ``correct`` nor a metric. ``captured_at`` and ``captured_by`` each
-        name a column, or else give one value for all rows. Without them, columns of these names are ignored, with a
-        warning.
+        name a column, or else give one value for all rows. Unless the call or the run has them, the columns of these
+        names count.
 
         >>> run.log_frame(frame, example="image_id", scenario=["light", "distance"])  # doctest: +SKIP
         """
@@ -255,7 +254,6 @@ class Run(Posting):
                 label=label,
                 prediction=prediction,
                 capture=capture,
-                on_ignored=self._warn_ignored_column,
             ):
                 with self._changed:
                     if not self._ensure_started(len(rows)):
@@ -647,11 +645,6 @@ class Run(Posting):
         self._queue.append(batch)
         self._queued_rows += len(batch.rows)
         self._changed.notify_all()
-
-    def _warn_ignored_column(self, name: str) -> None:
-        if name not in self._warned_of_columns:
-            self._warned_of_columns.add(name)
-            log.warning('log_frame ignores the column %s; pass %s="%s" to use it', name, name, name)
 
     def _warn_drop(self, why: str) -> None:
         if not self._warned_of_drop:

@@ -39,12 +39,13 @@ def add_callback(
     and ``test/accuracy``, and the figures of ``classes``, such as ``accuracy_nut``. ``classes`` are in the order of
     their numbers, and default to those that the trainer knows. The evaluation sets are ``validation`` and ``held-out``,
     unless the trainer has names for them, or ``eval_sets`` renames them, as in ``{"validation": "field@3"}``. Of
-    several tests, it also chooses one, as in ``{"held-out-of-120": "held-out"}``.
+    several tests, none is ``held-out`` unless it chooses one, as in ``{"held-out-of-120": "held-out"}``.
 
     Each validation becomes a sealed version of the line ``model``, and each test one of ``MODEL.test``. Both record
     ``trained_on``. Only rank 0 posts, in the background, and nothing raises or waits during training. While ``server``
-    is unreachable, results wait in memory. When the process ends, it waits until the server has been silent for ten
-    seconds. A result that is lost or rejected is logged with its rows, on the logger ``hone``.
+    is unreachable, results wait in ``~/.local/state/hone/outbox`` (``XDG_STATE_HOME``). When the process ends, it waits
+    until the server has been silent for ten seconds. The next callback for that server posts the rest, and so does
+    ``python -m hone.outbox``. A result that is rejected is logged with its rows, on the logger ``hone``.
 
     With ``run`` in place of those arguments, the training is one version. The :class:`Run` gets the last evaluation of
     each set when its block ends. Call this in every rank. A further call replaces the callback.

@@ -22,7 +22,7 @@ from .._outcomes.run import Run, SealedRun
 from ..errors import HoneError
 from .figures import Evaluation
 from .outbox import Version, outbox
-from .sets import HELD_OUT, ROLES, TRAIN, History, Note
+from .sets import HELD_OUT, ROLES, TRAIN, History, Note, Result
 
 TEST_SUFFIX = ".test"
 
@@ -139,7 +139,7 @@ def _files_of(history: History) -> dict[str, object]:
             "warning" if name in results else "problem": note.message,
             "same_as": note.same_as and _file_name(note.same_as),
             "last": note.last and _file_name(note.last),
-            "is_default": note.is_default,
+            "choices": list(map(_file_name, note.choices)),
             "rivals": list(map(_file_name, note.rivals)),
         }
     return files
@@ -186,18 +186,29 @@ class EndOfRun(Folder):
         # An experiment would take its verdict from any set that does not steer.
         if os.environ.get("HONE_ARM") and not history.has_earlier_terms:
             sets.results.pop(TRAIN, None)
-            if test in sets.notes and test not in sets.results:
+            if test in sets.notes and sets.notes[test].choices:
+                sets.results = _without_guess(sets.results, {test, *history.eval_sets.values()}, test in sets.results)
+            elif test in sets.notes and test not in sets.results:
                 run._reject_rows(1, HoneError(sets.notes[test].message))
                 return
-            if test in sets.notes and sets.notes[test].is_default:
-                named = {test, *history.eval_sets.values()}
-                sets.results = {name: r for name, r in sets.results.items() if name in named or not r.may_be_test}
 
         for name, result in sorted(sets.results.items()):
             try:
                 run.log(result.evaluation.rows(), task=self._task, eval_set=name)
             except HoneError as error:
                 run._reject_rows(1, error)
+
+
+def _without_guess(results: dict[str, Result], named: set[str], has_test: bool) -> dict[str, Result]:
+    """The results of a job with several tests. A verdict does not choose among sets whose names begin with held-out-.
+
+    The training must not fail for this, because only a new experiment could correct the script.
+    """
+    kept = {name: result for name, result in results.items() if name in named or not result.may_be_test}
+    if has_test:
+        return kept
+    prefix = HELD_OUT + "-"
+    return kept | {prefix + name.removeprefix(prefix): result for name, result in results.items() if name not in kept}
 
 
 def end_of(run: Run, task: str) -> Destination:

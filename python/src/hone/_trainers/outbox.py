@@ -1,7 +1,8 @@
-"""Posts and seals model versions from one thread, in their order, for as long as the process lives."""
+"""Posts and seals model versions from one thread, in their order, and leaves the rest to a later process."""
 
 from __future__ import annotations
 
+import contextlib
 import json
 import multiprocessing.util
 import os
@@ -10,6 +11,7 @@ import time
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from .._data.provenance import record_training_data
@@ -17,6 +19,7 @@ from .._http.retry import pause_after, pauses
 from .._http.transport import Transport
 from .._outcomes.run import FLUSH_TIMEOUT
 from ..errors import HoneError, Unavailable, log
+from .waiting import WaitingFiles
 
 
 @dataclass
@@ -29,6 +32,12 @@ class Version:
     task: str
     trained_on: list[str]
     sets: dict[str, list[dict[str, Any]]]
+    file: Path | None = None
+    """Its copy for a later process, if one could be written."""
+
+    def fields(self) -> dict[str, Any]:
+        """What a later process needs, besides a client with its own credentials."""
+        return {name: value for name, value in vars(self).items() if name not in ("client", "file")}
 
     def post(self) -> None:
         """Makes one attempt, which is safe to repeat. A Run would start a thread, which fails while Python exits."""
@@ -49,8 +58,18 @@ class Version:
             log.warning("%s: %s", self.model, line)
 
     def report_loss(self, cause: object) -> None:
-        """Logs the rows, so that they can be posted later."""
-        log.warning("%s was not posted: %s. Its results were %s", self.model, cause, json.dumps(self.sets))
+        """Says where the rows wait, or else logs them."""
+        if self.file is None:
+            log.warning("%s was not posted: %s. Its results were %s", self.model, cause, json.dumps(self.sets))
+            return
+        later = f"The next callback posts it, and so does: python -m hone.outbox {self.client.server}"
+        log.warning("%s was not posted: %s. It waits in %s. %s", self.model, cause, self.file, later)
+
+    def discard_file(self) -> None:
+        if self.file:
+            with contextlib.suppress(OSError):  # to post it again would change nothing
+                self.file.unlink()
+        self.file = None
 
 
 class Outbox:
@@ -64,11 +83,19 @@ class Outbox:
         self._changed = threading.Condition()
         self._queue: deque[Version] = deque()  # the first is being posted
         self._is_started = False
+        self._files = WaitingFiles()
+        self._servers: set[str] = set()  # those whose waiting versions are queued
 
     def put(self, version: Version) -> None:
-        """Queues a version, without waiting."""
+        """Queues a version, after any that earlier processes have left for its server. It does not wait."""
+        server = version.client.server
         with self._changed:
             self._start()
+            with contextlib.suppress(OSError):  # the version then waits only in memory
+                if server not in self._servers:
+                    self._servers.add(server)
+                    self._queue += (Version(version.client, **v, file=file) for file, v in self._files.adopt(server))
+                version.file = self._files.save(server, version.fields())
             self._queue.append(version)
             self._changed.notify_all()
 
@@ -94,6 +121,7 @@ class Outbox:
             finally:  # also after Ctrl-C
                 for version in self._queue:
                     version.report_loss(f"{version.client.server} did not acknowledge it before the process ended")
+                self._files.close()
 
     def _post_all(self) -> None:
         while True:
@@ -103,7 +131,10 @@ class Outbox:
 
             try:
                 _post_through_outages(version)
+                version.discard_file()
             except Exception as error:  # later versions still need this thread
+                if isinstance(error, HoneError) and error.status not in (401, 403):  # no other token would help
+                    version.discard_file()
                 version.report_loss(error)
 
             with self._changed:
@@ -120,7 +151,7 @@ def _post_through_outages(version: Version) -> None:
             if not isinstance(error, Unavailable) and error.status < 500:
                 raise
             if attempt == 0:
-                log.warning("%s; training continues, and %s and later versions wait in memory", error, version.model)
+                log.warning("%s; training continues, and %s and later versions wait", error, version.model)
             time.sleep(pause_after(error, pause))
 
 

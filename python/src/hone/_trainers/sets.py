@@ -49,8 +49,8 @@ class Note:
     last: str = ""
     """The set that has this name by position and size. It counts if the project also names all the ``rivals``."""
     rivals: list[str] = field(default_factory=list)
-    is_default: bool = False
-    """The set is the first of several tests. The message does not concern a project that names all the ``rivals``."""
+    choices: list[str] = field(default_factory=list)
+    """The tests of which any may be the set."""
 
 
 @dataclass
@@ -178,7 +178,7 @@ class History:
             return
 
         if len({result.data.digest or result.label for result in candidates}) > 1:
-            self._choose_first_test(sets, candidates)
+            self._choose_only_new_test(sets, candidates)
             return
 
         chosen = _latest(candidates)
@@ -193,12 +193,12 @@ class History:
             is_same = other in sets.results and sets.results[other].evaluation == chosen.evaluation
             sets.notes[name] = Note(f"the test had the data of the set {other}", same_as=other if is_same else "")
 
-    def _choose_first_test(self, sets: Sets, tests: list[Result]) -> None:
-        """Chooses among tests on different data. Each also keeps its label, which a project may name."""
+    def _choose_only_new_test(self, sets: Sets, tests: list[Result]) -> None:
+        """Of tests on different data, chooses one only if the others repeat known sets. Each keeps its label."""
         name = self.renamed(HELD_OUT)
         by_position = next((result.label for result in reversed(tests) if result.numbered == HELD_OUT), "")
         rivals = [r.label if r.numbered == HELD_OUT else r.numbered for r in tests if r.label != by_position]
-        note = sets.notes[name] = Note("", last=by_position, rivals=rivals, is_default=True)
+        note = sets.notes[name] = Note("", last=by_position, rivals=rivals)
 
         validation = sets.results.get(self.renamed(VALIDATION))
         unseen = [r for r in tests if self._known_as(r) in ("", HELD_OUT) and not _may_have_same_data(r, validation)]
@@ -207,18 +207,21 @@ class History:
             note.message = f"the tests {labels} seem to have the data of other sets. {self.remedy(tests)}"
             return
 
+        note.choices = [result.label for result in unseen]
         first = unseen[0]
         repeats = [result for result in unseen if first.data.digest and result.data == first.data]
-        sets.results[name] = _latest([first, *repeats])
-        others = ", ".join(result.label for result in tests if result is not first and result not in repeats)
-        note.message = f"the first test on new data, {first.label}, counts as {name}, and not {others}"
-        note.message += f". {self.remedy(tests)}"
+        if all(result is first or result in repeats for result in unseen):
+            sets.results[name] = _latest([first, *repeats])
+            return
+
+        labels = ", ".join(result.label for result in unseen)
+        note.message = f"each of the tests {labels} may be {name}. {self.remedy(unseen)}"
 
     def _note_exchange(self, sets: Sets, role: str) -> None:
         """A project that names a role's set by its number, such as held-out-1, means the other one by the role."""
         name = self.renamed(role)
         chosen = sets.results.get(name)
-        if name in sets.notes and sets.notes[name].is_default:
+        if name in sets.notes and sets.notes[name].choices:
             return
         displaced = [other for other, result in sets.results.items() if result.numbered == role]
         if chosen and chosen.numbered not in ROLES and not self._declared(chosen) and displaced:
