@@ -29,7 +29,7 @@ func (d *realData) openBefore(ctx context.Context) (err error) {
 	if d.Before == "" {
 		return nil
 	}
-	d.before = &baseline.Data{Follower: &d.follower}
+	d.before = d.newBeforeCommand()
 	d.trainer.DatasetOf = d.before.DatasetOf
 
 	if dir := d.BeforeFolder(); dir != "" {
@@ -40,18 +40,23 @@ func (d *realData) openBefore(ctx context.Context) (err error) {
 		return nil
 	}
 
-	d.before.Worker = &embedded.Worker{
+	d.Notef("before: Hone is compared with your own command, which is called once for each seed.")
+	if !strings.Contains(d.Before, "{seed}") {
+		d.Notef("That command gets no {seed}. If its own is fixed, all seeds train on the same samples of before.")
+	}
+	return nil
+}
+
+// newBeforeCommand returns the data of the key before, which its command supplies unless they get a folder.
+func (d *realData) newBeforeCommand() *baseline.Data {
+	worker := &embedded.Worker{
 		Project: d.Project,
 		Client:  d.client,
 		PassEnv: d.options.PassEnv,
 		Logger:  d.logger,
 		Warn:    func(warning string) { d.WarnNow("before: " + warning) },
 	}
-	d.Notef("before: Hone is compared with your own command, which is called once for each seed.")
-	if !strings.Contains(d.Before, "{seed}") {
-		d.Notef("That command gets no {seed}. If its own is fixed, all seeds train on the same samples of before.")
-	}
-	return nil
+	return &baseline.Data{Follower: &d.follower, Worker: worker}
 }
 
 func (d *realData) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set, error) {

@@ -11,6 +11,7 @@ import (
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/request"
 	"hone/runner/project"
+	"hone/runner/userdata/baseline"
 )
 
 // IsProject reports whether the working directory is meant as a project. Its documents may still be invalid.
@@ -61,6 +62,8 @@ type Hosted struct {
 	// Origin is set by [Produce], and Mixing too if the project has the key labels.
 	Origin *request.Origin
 	Mixing *export.Mixing
+	// Baseline is set by [Produce] if the origin's model was also trained on samples of the key before.
+	Baseline *baseline.Recipe
 	// Validation is the absolute path under that key, and Reading says how to read it. Only [Produce] sets them.
 	Validation string
 	Reading    realdata.Options

@@ -17,6 +17,7 @@ import (
 	"hone/runner/project"
 	"hone/runner/project/history"
 	"hone/runner/training/checks"
+	"hone/runner/userdata/baseline"
 )
 
 // This file prepares hone make --from. It changes neither the experiment, the space nor the project's history.
@@ -93,6 +94,12 @@ func hostOrigin(ctx context.Context, client *api.Client, from string) (*Hosted, 
 		return nil, err
 	}
 	hosted := &Hosted{Campaign: &origin.Campaign, Generator: origin.Campaign.PinnedGenerator(), Origin: origin}
+	if origin.Experiment.Training.Before != "" {
+		hosted.Baseline, err = baseline.FindRecipe(ctx, client, origin.Campaign.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
 	return hosted, hosted.readNumbering(ctx, client, origin.Experiment.Experiment)
 }
 
@@ -145,10 +152,19 @@ func (r *productionRun) addProject(ctx context.Context, hosted *Hosted) (stopWor
 		hosted.Mixing = &export.Mixing{Set: r.trainer.Labelled, Share: r.Script.Labels.Share}
 	}
 
+	if hosted.Baseline != nil && hasRun && r.hasSameBeforeCommand() {
+		hosted.Baseline.Command = r.newBeforeCommand()
+	}
+
 	if r.isEmbedded() {
 		return r.startOnlyWorker(ctx, hosted)
 	}
 	return r.startFurtherWorker(ctx, hosted)
+}
+
+// hasSameBeforeCommand reports whether the key before is a command, and is as it was in the experiment.
+func (r *productionRun) hasSameBeforeCommand() bool {
+	return r.BeforeCommand() != "" && r.Before == r.entry.Terms.Before && !r.sources.HasBeforeChanged(r.entry.Files, r.entry.Data)
 }
 
 // startOnlyWorker starts the worker of the project's own server.

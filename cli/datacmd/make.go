@@ -42,6 +42,8 @@ type MakeResult struct {
 	Dir       string            `json:"to,omitempty"`
 	Shards    int               `json:"shards,omitempty"`
 	Bytes     int64             `json:"bytes,omitempty"`
+	// FromBefore counts the samples of the experiment's baseline that Dataset has besides the Committed ones.
+	FromBefore int64 `json:"from_before,omitempty"`
 	// Searched counts the samples of --search. Requested, Committed and Abandoned exclude them.
 	Searched uint64 `json:"searched,omitempty"`
 	// Space is the space with the camera's factors, as NAME@VERSION, and Renders counts the further images on which the
@@ -64,9 +66,10 @@ It does not affect other campaigns' mixtures. Factors that --where leaves open a
 target distribution.
 
 --from generates more of the arm that has won an experiment, with its distribution, camera, gates and
-generator. It first states the time and the disk space. The export has the format and the class numbers
-of the training and, in the project's folder, its real examples. With --like, it starts from that
-distribution, and adapts it to new photographs. See docs/make.md.
+generator. It adds samples of the baseline at their share in the training, and first states the time and
+the disk space. The export has the format and the class numbers of the training and, in the project's
+folder, its real examples. With --like, it starts from that distribution, and adapts it to new
+photographs. See docs/make.md.
 
 --like generates in up to 8 growing rounds instead, and tilts each towards the levels whose samples
 resemble real images. It takes a dataset, or a folder with at least 20 JPEG, PNG, WebP, TIFF or BMP images,
@@ -243,6 +246,9 @@ func (m *makeRun) execute(c *cli.Context) error {
 	options.Reading = m.hosted.Reading
 	options.Mixing = m.realExamples(&options)
 	m.addValidation(&options)
+	if err := m.planBaseline(); err != nil {
+		return err
+	}
 
 	confirmed, err := m.confirm(c)
 	if err != nil || !confirmed {
@@ -427,11 +433,15 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 	}
 	m.out.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
 	m.out.separateSearch(campaign.SearchSamples, uint64(dataset.Samples))
+	trainingData, err := m.addBaseline(c.Context, dataset)
+	if err != nil {
+		return err
+	}
 
 	resultsDir := project.ResultsDir(m.out.Campaign)
 	if options.Dir != "" {
 		options.OmitWithdrawn = true
-		exported, err := exportDataset(c.Context, m.client, dataset, options, m.stderr)
+		exported, err := exportDataset(c.Context, m.client, trainingData, options, m.stderr)
 		if err != nil {
 			return err
 		}
@@ -559,6 +569,7 @@ func writeMakeResult(w io.Writer, m *MakeResult) {
 		"state", m.State,
 		"dataset", m.Dataset,
 		"samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
+		"from before", m.describeBaseline(),
 		"search", m.describeSearch(),
 		"camera", m.describeCamera(),
 		"rejected", humanize.Thousands(m.Rejected),

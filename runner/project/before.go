@@ -65,3 +65,11 @@ func (s *Sources) BeforeDigests() map[string]string {
 	}
 	return digests
 }
+
+// HasBeforeChanged reports whether a file that the key before names differs from earlier results of [Sources.Digests]
+// and [Sources.DataDigests].
+func (s *Sources) HasBeforeChanged(files, data map[string]string) bool {
+	named := s.BeforeDigests()
+	isEdited := func(name string) bool { return named[name] != "" && files[name] != s.files[name].digest }
+	return slices.ContainsFunc(s.names(), isEdited) || FirstEdited(named, data) != ""
+}

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/runner"
 	"hone/tests/long"
 )
@@ -71,6 +73,34 @@ func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
 	writeProjectFile(t, dir, "hone.yaml", training)
 	if code, _, stderr := runProject(t, dir, "--resume"); code != cmdutil.ExitConflict {
 		t.Errorf("--resume without the key: exit code %d, %s", code, stderr)
+	}
+}
+
+func TestMakeFromProducesTheMixtureOfTheArmsTraining(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	const settings = "train: sh fit.sh {data} {results}\nformat: files\nbefore: sh own.sh {dir} {count} {seed} {class=(*)/*.wav}"
+	dir := soundsProject(t, settings)
+	runProject(t, dir)
+
+	// produce returns the number of all files, of the baseline's, and of the different ones among these.
+	produce := func(name string) string {
+		runPrinted(t, fmt.Sprintf("cd %s && hone make --from c.hone -n 60 --name %s --to hone-results/%[2]s-data", humanize.ShellQuote(dir), name))
+		files, _ := filepath.Glob(filepath.Join(dir, "hone-results", name+"-data", "sound", "*"))
+		old := lists.Filter(lists.Map(files, func(file string) string {
+			content, _ := os.ReadFile(file)
+			return string(content)
+		}), func(content string) bool { return strings.HasPrefix(content, "old") })
+		return fmt.Sprint(len(files), len(old), len(lists.Set(old)))
+	}
+
+	// The command writes a quarter of its 66 or 40 samples in the class b, of which 30 are due.
+	if got := produce("fresh"); got != "120 60 46" {
+		t.Errorf("with the command: %s", got)
+	}
+	writeProjectFile(t, dir, "hone.yaml", settings+" --other")
+	if got := produce("stored"); got != "120 60 40" {
+		t.Errorf("after an edit of the command: %s", got)
 	}
 }
 

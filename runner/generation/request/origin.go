@@ -151,7 +151,7 @@ func BestArm(e *api.ExperimentSummary) (arm, reason string, _ error) {
 		return results[0].Arm, "although the verdict is undecided", nil
 	case e.Training.Before != "":
 		return "", "", loop.Conflict("--from", "the data of before have won experiment %s, and Hone does not generate "+
-			"those. For its own samples all the same: --from %[1]s.%s", e.Experiment, results[0].Arm)
+			"those. For the data of its own arm all the same: --from %[1]s.%s", e.Experiment, results[0].Arm)
 	}
 	return e.Arms[0], "because the arm " + results[0].Arm + " was worse", nil
 }

@@ -84,7 +84,8 @@ func (c *collection) add(name string, original []loop.Member, skipped map[loop.D
 	if err != nil || skipped[digest] {
 		return err
 	}
-	if _, err := c.file.Write(encoded); err != nil {
+	load, err := c.store(encoded)
+	if err != nil {
 		return err
 	}
 
@@ -92,13 +93,20 @@ func (c *collection) add(name string, original []loop.Member, skipped map[loop.D
 	c.examples = append(c.examples, importing.Prepared{
 		Name:   name,
 		Levels: map[string]any{c.form.project.ClassFactor(): label},
-		Load:   c.loader(c.size, len(encoded)),
+		Load:   load,
 	})
-	c.size += int64(len(encoded))
 	c.digests[digest] = true
 	c.classes.add(c.form.classesOf(members)...)
 	c.first = cmp.Or(c.first, describe(c.form.contentsOf(members))+humanize.Optional(" with the label %.60q", label))
 	return nil
+}
+
+// store appends an encoded sample to the file, and returns the function that reads it.
+func (c *collection) store(encoded []byte) (load func() ([]loop.Member, error), _ error) {
+	load = c.loader(c.size, len(encoded))
+	c.size += int64(len(encoded))
+	_, err := c.file.Write(encoded)
+	return load, err
 }
 
 func (c *collection) loader(offset int64, length int) func() ([]loop.Member, error) {

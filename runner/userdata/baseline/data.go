@@ -98,12 +98,6 @@ func (d *Data) create(ctx context.Context, name string, seed int) (api.Dataset, 
 		return dataset, nil
 	}
 
-	request := api.Import{Space: d.Space.Name, Split: loop.Train.String(), Origin: string(loop.Synthetic)}
-	upload, err := importing.Begin(ctx, d.Client, name, request)
-	if err != nil {
-		return api.Dataset{}, err
-	}
-
 	// The sample of the control's campaign shows the generator's files without a camera.
 	samples, err := d.collect(ctx, seed, d.count(),
 		arms.Campaign(d.Entry.Name, arms.Before, seed), arms.Campaign(d.Entry.Name, arms.Hone, seed))
@@ -113,7 +107,17 @@ func (d *Data) create(ctx context.Context, name string, seed int) (api.Dataset, 
 	defer samples.Close()
 	d.Notef("before: %s.", samples.summary())
 
+	return importCollection(ctx, d.Client, name, d.Space.Name, samples)
+}
+
+func importCollection(ctx context.Context, client *api.Client, name, space string, samples *collection) (api.Dataset, error) {
 	defer activity.Begin("Importing the data of before")()
+
+	request := api.Import{Space: space, Split: loop.Train.String(), Origin: string(loop.Synthetic)}
+	upload, err := importing.Begin(ctx, client, name, request)
+	if err != nil {
+		return api.Dataset{}, err
+	}
 	result, err := upload.Run(ctx, importing.SourceOf(name, samples.shuffled()), importing.Silent)
 	if err != nil {
 		return api.Dataset{}, err
