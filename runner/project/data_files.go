@@ -63,9 +63,13 @@ func (p *Project) ignoresNamed(name string) bool {
 		(!p.readsInstallations && isInstallation(name))
 }
 
-// DataDigests identifies the validation data, and the files and folders other than sources that the generator or the
-// setup names. The history stores the digests, so another way to compute them would start new campaigns.
-func (s *Sources) DataDigests() map[string]string { return s.dataDigests(s.project.ignoresNamed) }
+// DataDigests identifies the validation data, and the files and folders other than sources that the project's commands
+// name. The history stores the digests, so another way to compute them would start new campaigns.
+func (s *Sources) DataDigests() map[string]string {
+	digests := s.dataDigests(s.project.ignoresNamed)
+	s.addJobData(digests)
+	return digests
+}
 
 // FirstDataDigests is like DataDigests as version 0.3 computed it, which included folders with names such as old.bak.
 func (s *Sources) FirstDataDigests() map[string]string {

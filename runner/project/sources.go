@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -81,6 +82,8 @@ type outputs struct {
 	// Running lists the sources, sorted, while a run is active; close resets it to nil. If the next run finds it set,
 	// this one was killed before it recorded its outputs, so all other files except code count as outputs.
 	Running []string `json:"running,omitempty"`
+	// Runs has the period of each run, the latest last.
+	Runs []period `json:"runs,omitempty"`
 }
 
 // OpenSources reads the sources at the start of a run. The caller must close them.
@@ -102,6 +105,8 @@ func (p *Project) OpenSources() (*Sources, error) {
 	}
 	maps.Copy(s.outputs.Stamps, last.Stamps)
 	interruptedAt := filetree.StampAt(interruptionFile).Modified
+	now := time.Now().UnixNano()
+	s.outputs.Runs = append(withEnd(last.Runs, cmp.Or(interruptedAt, now)), period{Start: now})
 
 	for name, info := range p.listFiles() {
 		// The first three cases below are outputs. Every other file is a source.
@@ -346,6 +351,7 @@ func (s *Sources) Close() error {
 		return nil
 	}
 	s.outputs.Running = nil
+	s.outputs.Runs = withEnd(s.outputs.Runs, time.Now().UnixNano())
 
 	// Record the final stamp of every file that is not a source, or that the jobs have shown to be an output.
 	for name, info := range s.project.listFiles() {

@@ -43,7 +43,8 @@ func (s *Sources) Summary() map[string]string {
 		}
 	}
 
-	for _, path := range lists.SortedKeys(s.DataDigests()) {
+	// The folders that only a training names may have its outputs, in which two copies differ.
+	for _, path := range lists.SortedKeys(s.dataDigests(s.project.ignoresNamed)) {
 		budget = maxHashedBytes
 		add(path, path)
 	}
