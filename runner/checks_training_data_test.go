@@ -10,6 +10,7 @@ import (
 
 	"hone/dataio/export"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
 	"hone/runner/training/checks"
@@ -131,17 +132,36 @@ func TestSharedTokensAndStockAnswersAreNoCopies(t *testing.T) {
 	}
 }
 
-func TestCopiesFromATestFolderThatOnlyTheCommandNamesCauseAWarning(t *testing.T) {
-	foldertest.EnterEmptyProject(t)
-	writeImage(t, "real/test/a/0.png", 1, png.BestCompression)
-	writeImage(t, "copy.png", 1, png.NoCompression)
-	var got string
-	tests := checks.NewTests(&project.Project{IsScript: true}, func(_, warning string) { got = warning })
-	foldertest.Must(t, checks.NewChecker(tests, nil, t.Logf).Load(t.Context(), "", "", []string{"real/test"}))
+func TestASetDecidesNothingIfTheSamplesCopyDataThatOnlyTheCommandNames(t *testing.T) {
+	for name, c := range map[string]struct{ copied, named, want string }{
+		"a test folder":            {"real/test", "real/test", "[held-out validation]"},
+		"the folder above it":      {"real/test", "real", "[held-out validation]"},
+		"a folder of another name": {"photographs", "photographs", "[held-out validation]"},
+		"the test of two folders":  {"real/test", "real/val real/test", "[held-out]"},
+		"the other of two folders": {"real/val", "real/val real/test", "[validation]"},
+		"data for training":        {"real/train", "real/train real/test", "[]"},
+	} {
+		foldertest.EnterEmptyProject(t)
+		for i, dir := range lists.Filter(strings.Fields(c.named), func(dir string) bool { return dir != "real" }) {
+			writeImage(t, dir+"/a/0.png", 2+uint8(i), png.BestCompression)
+		}
+		writeImage(t, c.copied+"/a/1.png", 1, png.BestCompression)
+		writeImage(t, "copy.png", 1, png.NoCompression)
+		p := &project.Project{IsScript: true}
+		p.Script.Outcomes = map[string]string{"held-out": "a", "validation": "b"}
+		p.Terms.LearnFrom = []loop.LearnFrom{}
+		tests := checks.NewTests(p, func(_, _ string) {})
+		checker := checks.NewChecker(tests, withoutDatasets(t), t.Logf)
+		foldertest.Must(t, checker.Load(t.Context(), "", "", strings.Fields(c.named)))
 
-	err := tests.CheckData(t.Context(), "model", slices.Values([]export.Example{{Key: "sample", Files: []string{"copy.png"}}}))
+		samples := []export.Example{{Key: "sample", Files: []string{"copy.png"}}}
+		foldertest.Must(t, tests.CheckData(t.Context(), "model", slices.Values(samples)))
 
-	if err != nil || !strings.Contains(got, "examples of real/test") {
-		t.Errorf("got the warning %q, and %v", got, err)
+		totals := []checks.Example{{EvalSet: "held-out", Example: "(whole set)"}, {EvalSet: "validation", Example: "(whole set)"}}
+		ofRun, err := checker.OverlappingSets(t.Context(), "model", totals, nil)
+		foldertest.Must(t, err)
+		if ofNight := tests.CopiedSets("model"); fmt.Sprint(ofRun) != c.want || fmt.Sprint(ofNight) != c.want {
+			t.Errorf("%s: a run has %v and a night %v, want %s", name, ofRun, ofNight, c.want)
+		}
 	}
 }

@@ -41,7 +41,7 @@ func (r *nightRun) measure(ctx context.Context) error {
 
 	r.night.Figures = nil
 	edition := r.trainer.ProjectSet(ctx, r.fixed.name, r.terms.TestVersion).EvalSet
-	if err := r.addFigure(ctx, &r.night, edition); err != nil {
+	if err := r.addFixedFigure(ctx, edition); err != nil {
 		return err
 	}
 	if own := promotion.FixedFigure(&r.night); own != nil {
@@ -64,6 +64,26 @@ func (r *nightRun) measure(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// addFixedFigure notes the figure of tonight's model on the fixed set, unless the model was trained on its examples.
+func (r *nightRun) addFixedFigure(ctx context.Context, edition string) error {
+	model, err := r.sealedModel(ctx)
+	if err != nil || model == nil {
+		return err
+	}
+	copied, err := queryRows[string](ctx, r.client, r.name, model.Sequence, func(string) string {
+		return queries.Text("overlapping_sets", r.name, r.night.Day)
+	})
+	if err != nil {
+		return err
+	}
+
+	if slices.Contains(copied, humanize.Unversioned(edition)) {
+		r.fixed.doubt = "its training data have examples of the fixed set: remove them from what the generator reads"
+		return nil
+	}
+	return r.addFigure(ctx, &r.night, edition)
 }
 
 // predict applies a night's model to a folder of images, and returns the path of the predictions.
@@ -174,7 +194,10 @@ func (r *nightRun) compare(ctx context.Context) error {
 
 // compareWith adds the evidence of one gate to the night. undecided says why it allows no decision, or is "".
 func (r *nightRun) compareWith(ctx context.Context, earlier *api.Night, evalSet string) (undecided string, _ error) {
-	gate, err := verdicts.Versions(ctx, r.client, [2]string{earlier.Model.Name, r.modelName()}, r.name, evalSet)
+	// The random labels change from night to night, and a night cannot evaluate its model on a person's further sets.
+	isRequired := func(set string) bool { return set == humanize.Unversioned(r.fixed.name) }
+	names := [2]string{earlier.Model.Name, r.modelName()}
+	gate, err := verdicts.Versions(ctx, r.client, names, verdicts.Scope{Space: r.name, EvalSet: evalSet, IsRequired: isRequired})
 	if err == nil {
 		r.night.Comparisons = append(r.night.Comparisons, lists.Map(gate.Sets, r.newComparison)...)
 		err = gate.WhyUndecided

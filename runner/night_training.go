@@ -63,6 +63,7 @@ func (r *nightRun) train(ctx context.Context) error {
 		Answers:    answers,
 		SetVersion: r.terms.TestVersion,
 		HoldsOut:   r.fixed.holdsOut,
+		CopiedSets: func() []string { return r.tests.CopiedSets(r.name) },
 	}
 	if r.fixed.examples != nil {
 		training.MeasuredSet = r.fixed.name

@@ -16,6 +16,10 @@ GROUP BY eval_set, example, sample, uri
 ORDER BY row_number() OVER (PARTITION BY eval_set ORDER BY hash(example))
 LIMIT 10000
 
+-- name: overlapping_sets(line, version)
+-- The evaluation sets that share examples with a model's training data.
+SELECT unnest(overlapping) FROM main.models WHERE model_line = $line AND model_version = $version
+
 -- name: declined_levels(schema, campaign, columns, prefix, last_attempt)
 -- The levels at which the share of declined samples is at least the campaign's, the highest shares first.
 -- example: columns = 'a' AS kind

@@ -20,6 +20,7 @@ func (d *realData) checkTrainingData(ctx context.Context, campaign string, round
 	if err := d.sources.CheckFilesOfCalls(); err != nil {
 		return err
 	}
+	d.tests.LoadNamed(ctx, d.sources.TrainingPaths)
 	if err := d.tests.CheckData(ctx, campaign, folder.Examples()); err != nil {
 		return fmt.Errorf("labels: %w", err)
 	}

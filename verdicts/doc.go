@@ -32,6 +32,7 @@
 //
 // No result mixes evaluation sets, or counts an example for only one side, unless it is marked as unpaired. A set that
 // steers is never called held out. No interval or conclusion leaves out the variation between training runs, or the
-// earlier looks at an experiment. No side wins because it lacks outcomes. Totals never count as examples, and counts
+// earlier looks at an experiment. No side wins because it lacks outcomes, and no gate passes a model on a set that
+// was trained on, or beside a set that cannot be paired. Totals never count as examples, and counts
 // are never paired. Names are quoted in SQL.
 package verdicts

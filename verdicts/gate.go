@@ -23,13 +23,14 @@ type Gate struct {
 	// Conclusion is [Worse], [NotWorse] or [Undecided]. WhyUndecided is nil for the first two.
 	Conclusion   string `json:"conclusion"`
 	WhyUndecided error  `json:"-"`
-	// Sets has an entry for each set and measure. Omitted names the sets of which the models share no example.
+	// Sets has an entry for each set and measure. Omitted names the sets of which the models share no example, and
+	// those that a model was trained on.
 	Sets    []GatedSet `json:"sets"`
 	Omitted []string   `json:"omitted_sets,omitempty"`
 }
 
 // gate compares the two models on all real sets or, if neither has real outcomes, on the best synthetic set.
-func (r *Request) gate(ctx context.Context, names [2]string) (*Gate, error) {
+func (r *Request) gate(ctx context.Context, names [2]string, isRequired func(set string) bool) (*Gate, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
@@ -49,23 +50,33 @@ func (r *Request) gate(ctx context.Context, names [2]string) (*Gate, error) {
 	pairings, omitted, err := current.pairSets(ctx)
 	if err == nil && len(pairings)+len(omitted)+len(r.unsealed) == 0 {
 		current.OnlyReal = false
-		pairings, _, err = current.pairSets(ctx)
+		pairings, omitted, err = current.pairSets(ctx)
+		omitted = lists.Filter(omitted, func(row setRow) bool { return row.IsTrainedOn && pairings == nil })
 	}
 	if err != nil {
 		return nil, err
+	}
+	if trained, found := lists.First(omitted, func(row setRow) bool { return row.IsTrainedOn }); found && len(pairings) == 0 {
+		return nil, trainedOnError(trained.Name)
 	}
 	if len(pairings) == 0 {
 		return r.undecidedGate(ctx, names)
 	}
 
 	out := decideGate(names, pairings)
-	out.Omitted = omitted
+	out.Omitted = lists.Map(omitted, func(row setRow) string { return row.Name })
+	if out.Conclusion == NotWorse {
+		if err := current.requireComparedSets(ctx, out, pairings, omitted, isRequired); err != nil {
+			return nil, err
+		}
+	}
 	out.noteUnsealed(r.unsealed, unposted)
 	return out, nil
 }
 
-// pairSets pairs the models on the sets that match EvalSet, and names those on which that is impossible.
-func (r *Request) pairSets(ctx context.Context) (all []*pairing, omitted []string, _ error) {
+// pairSets pairs the models on the sets that match EvalSet, and returns those on which that is impossible or
+// would mean nothing.
+func (r *Request) pairSets(ctx context.Context) (all []*pairing, omitted []setRow, _ error) {
 	rows, err := Rows[setRow](ctx, &r.Source, r.setsQuery())
 	if err != nil {
 		return nil, nil, err
@@ -73,7 +84,7 @@ func (r *Request) pairSets(ctx context.Context) (all []*pairing, omitted []strin
 
 	for _, row := range rows {
 		var found []*pairing
-		if row.Eligible && (!row.Own || !r.OnlyReal) {
+		if row.Eligible && !row.IsTrainedOn && (!row.Own || !r.OnlyReal) {
 			found, err = r.pairings(ctx, r.versionedSet(&row))
 			if err != nil {
 				return nil, nil, fmt.Errorf("pair the outcomes on %s: %w", describe(row.Name), err)
@@ -83,7 +94,7 @@ func (r *Request) pairSets(ctx context.Context) (all []*pairing, omitted []strin
 		isRequested := r.EvalSet == "" || humanize.Unversioned(r.EvalSet) == row.Name
 		switch {
 		case len(found) == 0 && isRequested && !row.Own:
-			omitted = append(omitted, row.Name)
+			omitted = append(omitted, row)
 		case r.OnlyReal:
 			all = append(all, found...)
 		case slices.ContainsFunc(found, (*pairing).suffices):
@@ -126,12 +137,14 @@ func decideGate(names [2]string, pairings []*pairing) *Gate {
 		}
 	}
 	isWorse := losses.Find(cells)
+	alphas := losses.Alphas(cells)
 	mayBeWorse := losses.Find(lists.Map(cells, losses.WithMissingAsFailures))
 
 	out := &Gate{Conclusion: Undecided}
 	first := 0
 	for _, p := range pairings {
-		out.Sets = append(out.Sets, p.describe(names, isWorse[first:first+len(p.cells)]))
+		// The cell of the whole set comes first.
+		out.Sets = append(out.Sets, p.describe(names, isWorse[first:first+len(p.cells)], alphas[first]))
 		first += len(p.cells)
 	}
 	out.DatasetImpact = headlineSet(out.Sets).DatasetImpact

@@ -28,7 +28,8 @@ const framesWarning = "Warning: neighbouring examples gain and lose together, li
 	"unseen. Post each outcome with its scene or clip in the column group."
 
 // describe returns a pairing's figures. isWorse has an entry for each cell, in the order of their names.
-func (p *pairing) describe(names [2]string, isWorse []bool) GatedSet {
+// overallAlpha is the level of the interval for the whole set.
+func (p *pairing) describe(names [2]string, isWorse []bool, overallAlpha float64) GatedSet {
 	out := GatedSet{Worse: []string{}}
 	out.DatasetImpact = api.DatasetImpact{
 		A:          names[0],
@@ -38,7 +39,7 @@ func (p *pairing) describe(names [2]string, isWorse []bool) GatedSet {
 		Origin:     p.set.Origin,
 		HeldOut:    p.set.isHeldOut(),
 		Paired:     true,
-		Everything: p.figures(allExamples, alpha),
+		Everything: p.figures(allExamples, overallAlpha),
 		Slices:     []api.ImpactSlice{},
 	}
 
@@ -59,6 +60,9 @@ func (p *pairing) describe(names [2]string, isWorse []bool) GatedSet {
 
 	out.PossibleLoss = max(0, out.Everything.Difference.Upper, p.overall().Tolerance)
 	out.Notes = p.notes(&out)
+	if overallAlpha < alpha {
+		out.Notes = append(out.Notes, fmt.Sprintf("The interval is widened to %.3g%% for the number of sets.", 100*(1-overallAlpha)))
+	}
 	if p.metric != nil {
 		out.Metric = p.metric.Name
 		return out

@@ -38,7 +38,9 @@ type pairing struct {
 	cells map[string]*losses.Cell
 	// unpaired counts the examples that only one model has.
 	examples, unpaired int64
-	hasFrames          bool
+	// unmatched counts those of each model, apart from the days on which the other has no results.
+	unmatched [2]int64
+	hasFrames bool
 	// isOffTarget says that some examples were not drawn from the target.
 	isOffTarget bool
 }
@@ -158,6 +160,7 @@ type pairedCells struct {
 	}
 	Ungrouped          []losses.Example
 	Examples, Unpaired int64
+	Unmatched          [2]int64
 	SpansVersions      bool
 }
 
@@ -198,6 +201,8 @@ func (r *Request) pairExamples(ctx context.Context, set Set, metric *loop.Metric
 		}
 		p.examples += found.Examples
 		p.unpaired += found.Unpaired
+		p.unmatched[0] += found.Unmatched[0]
+		p.unmatched[1] += found.Unmatched[1]
 		p.hasFrames = p.hasFrames || losses.LookLikeFrames(found.Ungrouped)
 		if found.SpansVersions {
 			p.set.Name = set.Name

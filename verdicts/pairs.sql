@@ -47,7 +47,10 @@ WITH outcomes AS NOT MATERIALIZED (
 	)
 ), identified AS (
 	-- If only one model's row lacks the day or the source, it stands for the latest example of that name.
+	-- A row is concurrent if the other model has results of its day, or if the day is unknown.
 	SELECT * EXCLUDE (id, day, partition_key),
+		day IS NULL OR (1 - side) IN (SELECT side FROM evaluations WHERE day IS NULL)
+			OR hash(1 - side, day) IN (SELECT hash(side, day) FROM evaluations) AS is_concurrent,
 		hash(version, day, camera) IN (FROM expected) AS is_expected,
 		hash(
 			id,
@@ -86,6 +89,7 @@ WITH outcomes AS NOT MATERIALIZED (
 		min(name) AS first_name,
 		min(position) AS position,
 		bool_or(is_expected) AS is_expected,
+		bool_or(is_concurrent) AS is_concurrent,
 		avg(cost) FILTER (side = 0) AS old_cost,
 		avg(cost) FILTER (side = 1) AS new_cost,
 		concat_ws(
@@ -152,6 +156,10 @@ SELECT
 		FROM (SELECT *, row_number() OVER (ORDER BY posted) AS place FROM neighbours)
 	) AS ungrouped,
 	count(DISTINCT example) FILTER (NOT is_paired) AS unpaired,
+	[
+		count(DISTINCT example) FILTER (NOT is_paired AND is_concurrent AND new_cost IS NULL),
+		count(DISTINCT example) FILTER (NOT is_paired AND is_concurrent AND old_cost IS NULL)
+	] AS unmatched,
 	count(DISTINCT if(is_anonymous, "group", example)) FILTER (counts) AS examples,
 	count(DISTINCT coalesce(shared, -1)) FILTER (counts) > 1 AS spans_versions
 FROM judged

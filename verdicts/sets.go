@@ -85,6 +85,8 @@ type setRow struct {
 	Models []int
 	// Eligible is true if the set matches the request's EvalSet, and all models have outcomes on it.
 	Eligible bool
+	// IsTrainedOn is true if a model's training data have examples of the set, or were steered by copies of them.
+	IsTrainedOn bool
 	// SharedVersions lists, as NAME@VERSION, the versions that all models have. It is empty if there is no choice to
 	// make: a campaign generates the set, or the outcomes name only one version.
 	SharedVersions []string

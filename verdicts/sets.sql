@@ -85,17 +85,21 @@ WITH compared AS (
 	-- examples.
 	SELECT *, set_name IN (SELECT campaign || $generated_suffix FROM main.rounds) AS is_generated
 	FROM by_model
-), checked AS (
-	-- reason says why the set is not held out from the model. It is NULL if the set is held out.
-	SELECT *, CASE
-		WHEN has_training_rows OR EXISTS (
+), trained AS (
+	SELECT *,
+		has_training_rows OR EXISTS (
 			FROM training_data
 			WHERE split_part(data, '@', 1) = set_name
 				AND (NOT is_generated OR list_has_any(versions, [data, set_name]))
-		) THEN 'it contains training data'
+		) AS has_training_data,
+		set_name IN (SELECT unnest(overlapping) FROM compared) AS is_overlapping
+	FROM classified
+), checked AS (
+	-- reason says why the set is not held out from the model. It is NULL if the set is held out.
+	SELECT *, CASE
+		WHEN has_training_data THEN 'it contains training data'
 		WHEN set_name IN (SELECT like_dataset FROM tilted) THEN 'its images steered the samples'
-		WHEN set_name IN (SELECT unnest(overlapping) FROM compared)
-			THEN 'it shares examples with data that trained or steered a model'
+		WHEN is_overlapping THEN 'it shares examples with data that trained or steered a model'
 		ELSE (
 			SELECT 'campaign ' || min(campaign) || ' learns from it'
 			FROM steering
@@ -106,7 +110,7 @@ WITH compared AS (
 		)
 	END AS reason,
 	set_name IN (SELECT steering_set FROM steering UNION SELECT steering_set FROM will_steer) AS steers
-	FROM classified
+	FROM trained
 ), candidates AS (
 	-- Each model's own set counts twice: under its name, and as a part of one candidate that joins all own sets.
 	SELECT *, false AS own FROM checked
@@ -118,6 +122,7 @@ SELECT
 	own,
 	max(reason) AS used,
 	bool_or(steers) AS steers,
+	coalesce(bool_or(has_training_data OR is_overlapping), false) AS is_trained_on,
 	CASE WHEN bool_and(is_real) THEN 'real' WHEN bool_or(has_real) THEN 'mixed' ELSE 'synthetic' END AS origin,
 	max(outcomes) AS rows,
 	bool_or(anonymous > 0) AS has_counts,

@@ -11,14 +11,21 @@ import (
 	"hone/loop"
 )
 
-// Versions decides whether the second of two model versions, given as LINE@VERSION, may replace the first. It
-// tests every real set that they share, unless evalSet names one. space may be "" too.
-func Versions(ctx context.Context, client *api.Client, names [2]string, space, evalSet string) (*Gate, error) {
+// Scope says which outcomes a deployment gate reads. The zero value stands for every real set of the only shared space.
+type Scope struct {
+	Space, EvalSet string
+	// IsRequired, if set, selects the sets on which the models must be comparable for the new one to pass.
+	IsRequired func(set string) bool
+}
+
+// Versions decides whether the second of two model versions, given as LINE@VERSION, may replace the first.
+func Versions(ctx context.Context, client *api.Client, names [2]string, scope Scope) (*Gate, error) {
+	space := scope.Space
 	if names[0] == names[1] {
 		return nil, invalid.Errorf("model", "%s cannot be compared with itself", names[0])
 	}
 
-	request := Request{Source: Source{Query: client.OwnSQL}, EvalSet: evalSet}
+	request := Request{Source: Source{Query: client.OwnSQL}, EvalSet: scope.EvalSet}
 	if err := request.readSeals(ctx, client, names); err != nil {
 		return nil, err
 	}
@@ -59,7 +66,10 @@ func Versions(ctx context.Context, client *api.Client, names [2]string, space, e
 		return nil, err
 	}
 	request.Slices = Levels(request.Space)
-	return request.gate(ctx, names)
+	if scope.IsRequired == nil {
+		scope.IsRequired = func(string) bool { return true }
+	}
+	return request.gate(ctx, names, scope.IsRequired)
 }
 
 // readSeals notes which of two models are unsealed, and the sequence that includes all their outcomes.

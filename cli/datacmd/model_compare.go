@@ -32,7 +32,7 @@ metric, on every real set that both share: overall, and in each level, class and
 version that is not sealed, only the dated results count.
 
 Exit codes: 0 NEW is not significantly worse, 7 it is worse overall or in a slice, 1 the outcomes
-cannot decide, for example because the models share too few examples.
+cannot decide, for example because NEW lacks a set of OLD, or the examples of a set do not pair.
 
 Example:
    hone model compare detector@7 detector@8`,
@@ -53,7 +53,8 @@ func compareModels(c *cli.Context) error {
 		}
 	}
 
-	gate, err := verdicts.Versions(c.Context, cmdutil.RetryingClient(c), names, c.String("space"), c.String("eval-set"))
+	scope := verdicts.Scope{Space: c.String("space"), EvalSet: c.String("eval-set")}
+	gate, err := verdicts.Versions(c.Context, cmdutil.RetryingClient(c), names, scope)
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func writeGate(w io.Writer, g *verdicts.Gate, showAll bool) {
 		fmt.Fprintln(w)
 	}
 
-	cmdutil.WriteOptional(w, "Not compared, because the models share no examples there: %s.\n\n", shortList(g.Omitted))
+	cmdutil.WriteOptional(w, "Not compared, because the models share no test examples there: %s.\n\n", shortList(g.Omitted))
 	if g.Conclusion == verdicts.NotWorse {
 		fmt.Fprintf(w, "%s is not significantly worse than %s, overall or in a slice.\n", g.B, g.A)
 	}

@@ -42,6 +42,7 @@ func TestTheGatePairsTheExamplesOfEverySet(t *testing.T) {
 	c.wants(cmdutil.ExitWorse, "test (real examples)", "worse than sets@1 on the set recent", "there: audit")
 	c.expect("model compare sets@1 sets@2 --eval-set test", cmdutil.ExitOK, "up to 1.4 points overall")
 	c.add(2, "count", "recent", 20, failing(0)) // a correction
+	c.add(2, "count", "audit", 20, failing(0))
 	c.expect("model compare sets@1 sets@2", cmdutil.ExitOK)
 
 	// Late results are corrected too.
@@ -100,6 +101,66 @@ func TestTheGatePairsTheExamplesOfEverySet(t *testing.T) {
 	c.add(1, "count", "field", 400, failing(0))
 	c.add(2, "count", "field", 400, func(i int) []string { return failing(30, fmt.Sprintf(`,"group":"%d"`, i/10))(i) })
 	c.wants(cmdutil.ExitOK)
+}
+
+func TestTheGatePassesNoModelBesideASetThatItCannotCompare(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := gateCase{trial: newTrial(t)}
+	const monday, tuesday = `,"captured_at":"2025-03-03"`, `,"captured_at":"2025-03-04"`
+	begin := func(line string) {
+		c.line = line
+		c.add(1, "count", "lab", 100, failing(5))
+		c.add(2, "count", "lab", 100, failing(5))
+	}
+	renamedFrom := func(first int) func(int) []string {
+		return func(i int) []string {
+			if i < first {
+				return failing(0)(i)
+			}
+			return oneRow(`"example":"other/%d","correct":false`, i)
+		}
+	}
+	undecided := func(reason string) {
+		t.Helper()
+		c.seal(c.line+"@1", c.line+"@2")
+		signals{c.crew}.try("", cmdutil.ExitFailure, reason, "model", "compare", c.line+"@1", c.line+"@2")
+		c.expect(fmt.Sprintf("model compare %s@1 %[1]s@2 --eval-set lab", c.line), cmdutil.ExitOK)
+	}
+
+	begin("renamed")
+	c.add(1, "count", "field", 100, failing(0))
+	c.add(2, "count", "field", 100, renamedFrom(0))
+	undecided(`share no example of "field"`)
+
+	begin("partly")
+	c.add(1, "count", "field", 100, failing(0, monday))
+	c.add(2, "count", "field", 100, renamedFrom(40))
+	undecided("60 examples")
+
+	begin("lacking")
+	c.add(1, "count", "field", 100, failing(0))
+	undecided(`lacking@2 has no results on "field"`)
+	c.expect("model compare lacking@2 lacking@1", cmdutil.ExitOK, "there: field")
+
+	begin("deployed") // a deployed model has results that no other can have
+	c.add(1, "count", "field", 100, failing(0, monday))
+	c.wants(cmdutil.ExitOK, "there: field")
+
+	begin("shadow")
+	c.add(1, "count", "field", 100, failing(0, monday))
+	c.add(1, "count", "field", 100, failing(0, tuesday))
+	c.add(2, "count", "field", 100, failing(0, tuesday))
+	c.add(2, "count", "field", 100, failing(0, `,"captured_at":"2025-03-05"`))
+	c.wants(cmdutil.ExitOK)
+
+	begin("trained")
+	c.nightly("samples")
+	training := api.Training{Datasets: []string{"samples@1"}, Overlapping: []string{"lab"}}
+	_, err := c.client.DescribeTraining(c.ctx, "trained", "2", training)
+	noError(t, err)
+	c.seal("trained@1", "trained@2")
+	signals{c.crew}.try("", cmdutil.ExitFailure, "decides nothing", "model", "compare", "trained@1", "trained@2")
 }
 
 func TestTheGateReadsTheDatedResultsOfUnsealedVersions(t *testing.T) {

@@ -63,9 +63,7 @@ func (k *Checker) Load(ctx context.Context, folder, dataset string, trainingPath
 		err = visitDataset(ctx, k.client, dataset, k.steering.addSample)
 	}
 
-	if k.IsScript {
-		k.tests.loadNamed(ctx, k.folders)
-	}
+	k.tests.LoadNamed(ctx, func() []string { return k.folders })
 	k.validation = k.tests.mediaOf(ctx, k.Script.Validation)
 	if overlap := k.validation.describeOverlap(k.steering); overlap != "" {
 		k.notef("Warning: images under validation also steer the samples, and so are not held out (%s). "+
@@ -120,7 +118,8 @@ func (k *Checker) OverlappingSets(
 		// The datasets are downloaded once, and only for test examples that {data} was not compared with.
 		truth := k.Script.GroundTruthOf(set)
 		isInTruth := k.tests.mediaOf(ctx, truth).includes(tested)
-		needsDatasets := !isInTruth || (truth != "" && !isChecked)
+		hasFiles := truth != "" || len(k.tests.named) > 0
+		needsDatasets := !isInTruth || (hasFiles && !isChecked)
 		for ; err == nil && needsDatasets && len(datasets) > 0; datasets = datasets[1:] {
 			err = visitDataset(ctx, k.client, datasets[0], trained.addTrainingSample)
 			copied = append(copied, k.tests.copiedSets(trained)...)
@@ -136,7 +135,8 @@ func (k *Checker) OverlappingSets(
 		}
 
 		// The key validation is every set's default ground truth, but a set's outcomes may name other examples.
-		if isInTruth && slices.Contains(copied, truth) {
+		mayBeTested := func(path string) bool { return k.tests.isNamed(path) && k.tests.mayBeDataOf(path, set) }
+		if (isInTruth && slices.Contains(copied, truth)) || slices.ContainsFunc(copied, mayBeTested) {
 			sets = append(sets, cmp.Or(set, loop.NoEvalSet))
 		} else if overlap := tested.describeOverlap(used); overlap != "" {
 			k.notef("Warning: test examples of %s also train or steer, and so are not held out (%s). "+

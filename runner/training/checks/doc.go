@@ -10,6 +10,7 @@
 // A test example must neither have steered a campaign, nor have been trained on. The checks compare contents, because
 // the same image often has another name in each folder and dataset.
 //
-// [Tests] compares the data of each training with those under validation and ground_truth. Afterwards, [Checker] adds
-// the examples that only a model's outcomes name, and the jobs that read their samples from the server.
+// [Tests] compares the data of each training with those under validation and ground_truth, and with the [NamedTests].
+// Afterwards, [Checker] adds the examples that only a model's outcomes name, and the jobs that read their samples from
+// the server. A set with a copy in the training data decides nothing.
 package checks

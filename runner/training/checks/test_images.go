@@ -24,7 +24,7 @@ import (
 var ErrTrainsOnTest = errors.New("examples that would be trained on are also test or validation examples")
 
 var (
-	evaluationFolder = regexp.MustCompile(`(?i)(^|[^a-z])(test(ing)?|val(id|idation)?|held.?out)([^a-z]|$)`)
+	evaluationFolder = regexp.MustCompile(`(?i)(^|[^a-z])(test(ing)?|val(id|idation)?|eval(uation)?|h[eo]ld.?out)([^a-z]|$)`)
 	trainingTable    = regexp.MustCompile(`(?i)(^|[/._-])train(ing)?([._-][^/]*)?\.(jsonl?|ndjson|[ct]sv|parquet|txt)$`)
 )
 

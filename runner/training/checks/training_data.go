@@ -13,7 +13,6 @@ import (
 
 	"hone/dataio/export"
 	"hone/dataio/labelled"
-	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/project"
@@ -27,8 +26,9 @@ type Tests struct {
 
 	once sync.Once
 	sets []*testSet
-	// named has the folders such as test that only the training command names. Their use is unknown.
-	named []*testSet
+	// named has the [NamedTests].
+	named     []*testSet
+	namedOnce sync.Once
 	// sizes has those of the images. A sample of another size is no copy, and is not decoded.
 	sizes map[image.Point]bool
 
@@ -52,21 +52,6 @@ func (t *Tests) load(ctx context.Context) []*testSet {
 		}
 	})
 	return t.sets
-}
-
-// NamedTests returns those of a training job's paths that have a name such as test, and that the project does not
-// declare as evaluation data.
-func NamedTests(p *project.Project, trainingPaths []string) []string {
-	return lists.Filter(trainingPaths, func(path string) bool {
-		isDeclared := func(declared string) bool { return filetree.IsWithin(path, filepath.Clean(declared)) }
-		isData := filetree.IsDir(path) || tableFile.MatchString(path)
-		return evaluationFolder.MatchString(path) && isData && !slices.ContainsFunc(p.Script.EvaluationData(), isDeclared)
-	})
-}
-
-// loadNamed reads the [NamedTests]. It must precede the first training.
-func (t *Tests) loadNamed(ctx context.Context, paths []string) {
-	t.named = lists.Map(NamedTests(t.project, paths), func(path string) *testSet { return t.readSet(ctx, path) })
 }
 
 func (t *Tests) readSet(ctx context.Context, path string) *testSet {
@@ -100,7 +85,7 @@ func sizeOf(path string) image.Point {
 }
 
 // CheckData compares a campaign's {data} with the evaluation data. A copy among the real examples is an error. One among
-// the samples causes a warning, and [Checker.OverlappingSets] then reports its set.
+// the samples causes a warning, and [Checker.OverlappingSets] and [Tests.CopiedSets] then report its set.
 func (t *Tests) CheckData(ctx context.Context, campaign string, examples iter.Seq[export.Example]) error {
 	if len(t.load(ctx))+len(t.named) == 0 {
 		return nil
@@ -131,12 +116,6 @@ func (t *Tests) CheckData(ctx context.Context, campaign string, examples iter.Se
 	}
 	t.saveFingerprints(media, digests)
 
-	for _, set := range t.named {
-		if description := t.describeCopies(set, byIsReal[false]); description != "" {
-			t.warn("copied "+set.path, fmt.Sprintf("The samples include examples of %s (%s). If the training job tests on "+
-				"them, the verdict is invalid: remove them from what the generator reads.", set.path, description))
-		}
-	}
 	t.copied.Store(campaign, t.copiedSets(byIsReal[false]))
 	return t.refuseCopies(byIsReal[true])
 }
@@ -193,7 +172,9 @@ func (t *Tests) CheckRows(ctx context.Context, set *labelled.Set) error {
 
 // refuseCopies returns an error if real examples are also evaluated.
 func (t *Tests) refuseCopies(examples contents) error {
-	for _, set := range t.sets {
+	// A folder of any other name may be one that the job trains on.
+	named := lists.Filter(t.named, func(set *testSet) bool { return evaluationFolder.MatchString(set.path) })
+	for _, set := range slices.Concat(t.sets, named) {
 		if description := t.describeCopies(set, examples); description != "" {
 			return refusal(description)
 		}
@@ -203,7 +184,7 @@ func (t *Tests) refuseCopies(examples contents) error {
 
 // copiedSets warns of the sets whose examples are among some samples, and returns their paths.
 func (t *Tests) copiedSets(samples contents) (paths []string) {
-	for _, set := range t.sets {
+	for _, set := range slices.Concat(t.sets, t.named) {
 		if description := t.describeCopies(set, samples); description != "" {
 			t.warn("copied "+set.path, fmt.Sprintf("The samples include examples of %s (%s), so that set is not held "+
 				"out, and gives no verdict. Remove them from what the generator reads.", set.path, description))

@@ -30,6 +30,8 @@ type Night struct {
 	MeasuredSet string
 	// HoldsOut gives the trainer some of the samples to validate on, in place of the key validation.
 	HoldsOut bool
+	// CopiedSets returns the evaluation sets that have examples in {data}, once that has been checked.
+	CopiedSets func() []string
 	// BeforeSeal is called once the command has succeeded. It returns the number of examples that it has posted.
 	BeforeSeal func(data *export.Folder) (examples int64, _ error)
 }
@@ -63,6 +65,7 @@ func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 		setVersion:   n.SetVersion,
 		measuredSet:  n.MeasuredSet,
 		examples:     examples,
+		copiedSets:   n.CopiedSets(),
 	}
 	if err := outputs.post(ctx, n.Dataset, slices.Concat(n.Further, n.Answers)...); err != nil {
 		return t.unreadError(err, n.Dir)

@@ -44,6 +44,8 @@ type scriptResults struct {
 	setVersion int
 	// measuredSet, if set, is the evaluation set whose results come from the command predict instead.
 	measuredSet string
+	// copiedSets are the evaluation sets that have examples in {data}.
+	copiedSets []string
 	// examples counts the distinct examples and totals that were posted.
 	examples int64
 	// origins maps each [evalfile.Results].Origin to the set that was read from it.
@@ -91,8 +93,8 @@ func (s *scriptResults) post(ctx context.Context, dataset string, further ...str
 		}
 	}
 
-	trainedOn := append([]string{dataset}, further...)
-	if _, err := s.Client.NoteTraining(ctx, s.modelLine, s.modelVersion, trainedOn...); err != nil {
+	training := api.Training{Datasets: append([]string{dataset}, further...), Overlapping: s.copiedSets}
+	if _, err := s.Client.DescribeTraining(ctx, s.modelLine, s.modelVersion, training); err != nil {
 		return err
 	}
 
