@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
 	"hone/internal/filetree"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/runner/nightly"
 	"hone/runner/project"
@@ -33,21 +31,11 @@ type fixedSet struct {
 	doubt string
 }
 
-// fixedSetName returns the project's set for verdicts: one that does not steer, if there is one.
-func (r *nightRun) fixedSetName() string {
-	sets := lists.SortedKeys(r.Script.Sets())
-	heldOut := lists.Filter(sets, func(set string) bool {
-		return !r.LearnsFrom(set) && humanize.Unversioned(set) != r.BaseCampaign.Name
-	})
-	named, _ := lists.First(heldOut, func(set string) bool { return set == "held-out" || set == "test" })
-	return cmp.Or(slices.Concat([]string{named}, heldOut, sets)...)
-}
-
 // readFixedSet decides how tonight's models are measured.
 func (r *nightRun) readFixedSet() (fixed fixedSet, err error) {
 	const unchecked = "Hone has not tested its file: "
 
-	fixed.name = r.fixedSetName()
+	fixed.name = r.VerdictSet()
 	source := r.Script.GroundTruthOf(fixed.name)
 	switch {
 	case r.Predict == "":

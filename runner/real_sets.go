@@ -44,6 +44,14 @@ type realData struct {
 // may write them. Unusable evaluation data stop only a new experiment, because an earlier release may have
 // begun one with them.
 func (d *realData) readRealSets(ctx context.Context) error {
+	_, isBegun, err := d.campaigns.Find(ctx, d.CampaignsOf(arms.SeedName(d.entry.Name, 0))[0])
+	if err == nil && !isBegun {
+		err = d.sources.CheckCheckpointChoice()
+	}
+	if err != nil {
+		return err
+	}
+
 	if err := d.readSetsOfAllArms(ctx); err != nil {
 		return err
 	}

@@ -3,8 +3,6 @@ package project
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
-	"strings"
 
 	"github.com/goccy/go-yaml"
 
@@ -78,15 +76,4 @@ func (p *Project) CheckNightly() error {
 		}
 	}
 	return nil
-}
-
-// checkpointChoice matches the trainers, and the settings of trainers, that keep the epoch with the best validation.
-var checkpointChoice = regexp.MustCompile(
-	`\byolo |\bultralytics\b|load_best_model_at_end|restore_best_weights|save_best|best_model|\bEarlyStopping\b`)
-
-// ChoosesCheckpoint reports whether the project shows that its trainer chooses the model by the validation data.
-func (s *Sources) ChoosesCheckpoint() bool {
-	p := s.project
-	return p.Script.Format == "yolo" || strings.Contains(strings.ToLower(p.Nightly.Model), "best") ||
-		checkpointChoice.MatchString(readProgram(p.Train, s.names()).text)
 }
