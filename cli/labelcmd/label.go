@@ -11,7 +11,6 @@ import (
 	"hone/api/queuename"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/runcmd"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -28,7 +27,7 @@ func Command() *cli.Command {
 				Name:        "list",
 				Usage:       "list the label requests and queues",
 				Description: "Example:\n   hone label list",
-				Action:      runcmd.WithServer(cmdutil.NoArgs(list)),
+				Action:      cmdutil.NoArgs(list),
 			},
 			{
 				Name:      "export",
@@ -76,7 +75,7 @@ Example:
 
 // onRequest returns an action that takes [REQUEST] FILE. With expired, a queue also has its expired requests.
 func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) error, expired bool) cli.ActionFunc {
-	return runcmd.WithServer(func(c *cli.Context) error {
+	return func(c *cli.Context) error {
 		name := ""
 		if c.NArg() != 1 {
 			if _, err := cmdutil.Arguments(c, "REQUEST", "FILE"); err != nil {
@@ -115,7 +114,7 @@ func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) err
 			return err
 		}
 		return action(c, &request, file)
-	})
+	}
 }
 
 // hasName reports whether NAME or SPACE/NAME is that of a request, or of its queue.

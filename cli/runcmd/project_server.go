@@ -74,6 +74,3 @@ func projectFolder() string {
 	}
 	return "this folder"
 }
-
-// WithServer is [Reading] for a command that keeps no server.
-func WithServer(action cli.ActionFunc) cli.ActionFunc { return Reading(action, false /* keep */) }

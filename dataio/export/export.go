@@ -19,6 +19,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/realdata"
+	"hone/internal/gitignore"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -206,6 +207,12 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	}
 	if err != nil {
 		return nil, fmt.Errorf("export %s@%d: %w", d.Name, d.Version, err)
+	}
+
+	isGenerated := d.Campaign != "" || d.Origin == string(loop.Synthetic) // a mix may have real examples
+	if o.Remote == nil && (!isGenerated || o.Validation != "") {
+		gitignore.All(destination.dir)
+		gitignore.All(destination.metadataDir)
 	}
 
 	return &Export{
