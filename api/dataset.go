@@ -133,6 +133,8 @@ type Imported struct {
 	Created bool `json:"created" doc:"False if the latest version already has the same content"`
 
 	Warning string `json:"warning,omitempty" doc:"Names the examples that were left out, because they have been erased"`
+
+	PrivateTo string `json:"private_to,omitempty" doc:"The owner to whom this import has made its space private"`
 }
 
 // Publish is the body of POST /v1/datasets.

@@ -47,7 +47,8 @@ type ImportResult struct {
 // The client has uploaded the samples beforehand, in units, as if it were a worker named api.ImportWorker. Each unit
 // has the samples' bytes, and a file rows.ndjson that describes them.
 func (c *Coordinator) Import(
-	ctx context.Context, name string, body *api.Import, loadErased ErasedExamples, progress operations.ProgressFunc,
+	ctx context.Context, name, privateTo string, body *api.Import, loadErased ErasedExamples,
+	progress operations.ProgressFunc,
 ) (out ImportResult, err error) {
 	t, err := c.currentTerm()
 	if err != nil {
@@ -78,6 +79,7 @@ func (c *Coordinator) Import(
 	job := &importJob{
 		t:          t,
 		name:       name,
+		privateTo:  privateTo,
 		domain:     domain,
 		body:       body,
 		lifetime:   lifetime,
@@ -233,6 +235,7 @@ func (c *Coordinator) writeImportManifest(
 type importJob struct {
 	t           *term
 	name        string
+	privateTo   string // see [state.Import]
 	domain      loop.Domain
 	body        *api.Import
 	lifetime    time.Duration
@@ -303,6 +306,7 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 		Content:        content,
 		Protected:      i.body.Protected,
 		Lifetime:       i.lifetime.Microseconds(),
+		PrivateTo:      i.privateTo,
 	}
 	if err := i.pack(ctx, epoch, int64(samples)-int64(len(i.omitted)), &command); err != nil {
 		return out, false, err

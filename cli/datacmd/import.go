@@ -256,6 +256,10 @@ func writeImported(w io.Writer, result *importing.Result) {
 		"expires", result.ExpiresAt,
 		"manifest", result.Manifest.String())
 
+	if result.PrivateTo != "" {
+		fmt.Fprintf(w, "Its space is now private to %s. To share the space, add visibility: public to its document.\n",
+			result.PrivateTo)
+	}
 	if result.LeftOut > 0 {
 		more := ""
 		if n := result.LeftOut - len(result.LeftFiles); n > 0 {

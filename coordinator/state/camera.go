@@ -70,11 +70,12 @@ func (s *State) checkAgainstBase(next *loop.Space) *Refused {
 	}
 
 	owner := s.SpaceOwner(base)
+	followsImport := next.Visibility == "" && s.privateByImport(base) != "" // neither document states a visibility
 	switch {
 	case owner != "" && next.Owner != "" && next.Owner != owner:
 		return refused(Conflict, "owner", "space %q is derived from %q, which belongs to %s", next.Name, base, owner).
 			remedy("name that owner, or change the owner of " + base)
-	case s.PrivateTo(SpaceKind, base) != "" && next.Visibility != private:
+	case s.PrivateTo(SpaceKind, base) != "" && next.Visibility != private && !followsImport:
 		return refused(Conflict, "visibility", "space %q is derived from %q, which is private", next.Name, base).
 			remedy("write visibility: private, or make " + base + " public")
 	}

@@ -579,6 +579,8 @@ type Import struct {
 	// AwaitedOf, with AnswersOf, is set if the samples are instead the awaited examples of that version: see
 	// [State.Awaited].
 	AwaitedOf int `cbor:"20,keyasint,omitempty"`
+	// PrivateTo, if set, is the owner to whom the import makes its space private: see [State.CheckPrivateImport].
+	PrivateTo string `cbor:"21,keyasint,omitempty"`
 }
 
 // Compact replaces consecutive parts of one kind and space, or a single part with void rows, by one part that holds

@@ -78,6 +78,8 @@ func (c *Command) operationVersion() int {
 	case c.RecordLabels != nil && (len(c.RecordLabels.Exported) > 0 || c.RecordLabels.AsTasks),
 		c.Import != nil && c.Import.AwaitedOf != 0:
 		return ExportingExamples
+	case c.Import != nil && c.Import.PrivateTo != "":
+		return PrivateImports
 
 	// Version 12.
 	case c.RecordLabels != nil && c.RecordLabels.Restore:

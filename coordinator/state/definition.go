@@ -59,6 +59,11 @@ func (s *State) putSpace(c *PutSpace) Event {
 			space.Name, space.Version, c.Next)
 	}
 
+	previous := SpaceVersion{YieldsToImports: s.version >= PrivateImports}
+	if len(versions) > 0 {
+		previous = versions[len(versions)-1]
+	}
+
 	s.beginWrite()
 	s.spaces[space.Name] = append(versions, SpaceVersion{
 		Space:    &space,
@@ -66,6 +71,9 @@ func (s *State) putSpace(c *PutSpace) Event {
 		At:       s.logTime,
 		Author:   c.Author,
 		Reason:   c.Reason,
+
+		ImportedBy:      previous.ImportedBy,
+		YieldsToImports: previous.YieldsToImports,
 	})
 	s.addChange(loop.Change{Space: &space})
 	return SpacePut{Name: space.Name, Version: space.Version, Created: true}

@@ -37,8 +37,14 @@ func (s *State) importDataset(c *Import) Event {
 			return *rejection
 		}
 	}
+	if c.PrivateTo != "" {
+		if rejection := s.CheckPrivateImport(c.Space, c.PrivateTo); rejection != nil {
+			return *rejection
+		}
+	}
 
 	s.beginWrite()
+	s.hideByImport(c)
 	for _, part := range c.Samples {
 		s.addChange(loop.Change{Part: newPart(loop.SampleParts, c.Space, part, nil)})
 	}

@@ -28,7 +28,8 @@ const private = "private"
 
 // PrivateTo returns the owner to whom a resource is private, or "" if it is public or never existed (C39).
 //
-// A camera's space is private if its base is, whatever its own document says.
+// A space is private by its document, or by an import. A camera's space is private if its base is,
+// whatever its own document says.
 // A campaign or dataset is private if its space is. Policies, model lines and budgets are in no space: they are private
 // if their owner has a private space, unless a campaign that others may see depends on them.
 func (s *State) PrivateTo(kind, name string) string { return s.privateTo(kind, name, s.spacesUsing) }
@@ -37,9 +38,12 @@ func (s *State) PrivateTo(kind, name string) string { return s.privateTo(kind, n
 func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string) string {
 	switch kind {
 	case SpaceKind:
-		base := s.BaseOf(name)
-		if s.declaredPrivateTo(name) != "" || (base != "" && s.PrivateTo(SpaceKind, base) != "") {
-			return s.SpaceOwner(name)
+		owner := cmp.Or(s.declaredPrivateTo(name), s.privateByImport(name))
+		if base := s.BaseOf(name); owner == "" && base != "" {
+			owner = s.PrivateTo(SpaceKind, base)
+		}
+		if owner != "" {
+			return cmp.Or(s.SpaceOwner(name), owner)
 		}
 	case CampaignKind:
 		if c := s.campaigns[name]; c != nil {
@@ -335,17 +339,25 @@ func (s *State) checkVisibility(next *loop.Space) *Refused {
 		return nil
 	}
 
-	for _, name := range lists.SortedKeys(s.campaigns) {
-		c := s.campaigns[name]
-		usesCamera := s.version >= CameraPrivacy && s.BaseOf(c.spec.Space) == next.Name
-		usesSpace := c.spec.Space == next.Name || usesCamera
-		if usesSpace && c.spec.Owner != "" && c.spec.Owner != next.Owner && !c.finished() {
-			return refused(Conflict, "visibility",
-				"campaign %q of %s uses the space, and would be hidden from its owner", name, c.spec.Owner).
-				remedy("wait until it is done, or have it closed")
-		}
+	if name := s.foreignCampaign(next.Name, next.Owner); name != "" {
+		return refused(Conflict, "visibility",
+			"campaign %q of %s uses the space, and would be hidden from its owner", name, s.campaigns[name].spec.Owner).
+			remedy("wait until it is done, or have it closed")
 	}
 	return nil
+}
+
+// foreignCampaign returns an unfinished campaign of a space that belongs to another owner, or "".
+func (s *State) foreignCampaign(space, owner string) string {
+	for _, name := range lists.SortedKeys(s.campaigns) {
+		c := s.campaigns[name]
+		usesCamera := s.version >= CameraPrivacy && s.BaseOf(c.spec.Space) == space
+		usesSpace := c.spec.Space == space || usesCamera
+		if usesSpace && c.spec.Owner != "" && c.spec.Owner != owner && !c.finished() {
+			return name
+		}
+	}
+	return ""
 }
 
 // SharesData reports whether the campaigns of a space may use a dataset version. A space with a fitted camera shares

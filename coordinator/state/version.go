@@ -190,6 +190,8 @@ const (
 
 	// ExportingExamples adds RecordLabels.Exported and AsTasks, Import.AwaitedOf, and Example.Exported and HasTask.
 	ExportingExamples = 13
+	// PrivateImports adds Import.PrivateTo, and the ImportedBy and YieldsToImports of a space's versions.
+	PrivateImports = 13
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 13

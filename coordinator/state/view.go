@@ -16,6 +16,11 @@ type SpaceVersion struct {
 	// Author and Reason are those of [PutSpace].
 	Author string `cbor:"4,keyasint,omitempty"`
 	Reason string `cbor:"5,keyasint,omitempty"`
+	// ImportedBy is the owner whose import has made the space private, unless its document states a visibility.
+	// YieldsToImports is set if such an import may also hide the space's datasets, because all are of a release that has
+	// that rule. Later versions inherit both.
+	ImportedBy      string `cbor:"6,keyasint,omitempty"`
+	YieldsToImports bool   `cbor:"7,keyasint,omitempty"`
 }
 
 // PolicyVersion is one version of a policy. Policy is shared and must not be

@@ -24,8 +24,9 @@ type Facts struct {
 	Budgets   []budget.Status
 	Campaigns []Campaign
 	Held      []Held
-	// Labels are the items of the label requests that wait, and Alerts those of the open alerts.
-	Labels, Alerts []api.Attention
+	// Labels are the items of the label requests that wait, Alerts those of the open alerts, and PublicData those of the
+	// spaces whose real data are public by default.
+	Labels, Alerts, PublicData []api.Attention
 	// Node is the name of a server node. Problems says, for each part of it, why it fails, or "".
 	Node     string
 	Problems map[string]string
@@ -69,7 +70,7 @@ var kindOrder = []string{
 // List returns the items that need a person's attention. An item's ID stays the same while its figures change, and
 // differs when the person should be notified again.
 func List(f *Facts) []api.Attention {
-	items := append([]api.Attention{}, slices.Concat(f.Labels, f.Alerts)...)
+	items := append([]api.Attention{}, slices.Concat(f.Labels, f.Alerts, f.PublicData)...)
 	for i := range f.Budgets {
 		// The warning starts at 80% of the limit, Micros. Its ID changes at 100%, so that the owner is notified again.
 		if b := &f.Budgets[i]; b.Spent >= b.Micros-b.Micros/5 {

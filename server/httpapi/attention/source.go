@@ -11,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
 	"hone/server/photographs"
@@ -45,6 +46,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 		facts.Held = heldWorkers(s, l, now)
 		facts.Labels = awaitedLabels(s, now)
 		facts.Alerts = openAlerts(s, now)
+		facts.PublicData = publicData(s, route.AccessOf(ctx).CanSee)
 		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0) // a campaign's dataset has its name, and 0 means the latest
@@ -106,6 +108,31 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign, 
 		}
 	}
 	return out
+}
+
+// publicData returns an item for each space in which an owner's real data are public although no document says so, as
+// after an upgrade (C39). canSee keeps the list from telling other teams where to look.
+func publicData(s *state.State, canSee func(owner string) bool) (items []api.Attention) {
+	if !s.HasTokens() {
+		return nil
+	}
+	for space, names := range s.PublicRealData() {
+		owner := cmp.Or(s.SpaceOwner(space), s.AssignedOwner(route.Dataset, names[0]))
+		if owner == "" || !canSee(owner) {
+			continue
+		}
+
+		items = append(items, api.Attention{
+			Kind:    api.AttentionReview,
+			ID:      itemID("public", space),
+			Space:   space,
+			Owner:   owner,
+			Command: "hone space show " + space,
+			Summary: fmt.Sprintf("Every token can read the real data %s. In the document of space %s, add visibility: "+
+				"private with owner: %s, or visibility: public", humanize.List(humanize.Abbreviate(names, 8)), space, owner),
+		})
+	}
+	return items
 }
 
 // openAlerts returns an item for each alert that needs attention.

@@ -240,10 +240,15 @@ func (c *routes) operationFor(
 				return api.OperationResult{Published: &published}, err
 			}, nil
 	case publish == nil && importInto != nil && collect == nil:
+		owner, err := c.importOwner(requestCtx, &importInto.Import)
+		if err != nil {
+			return description, nil, err
+		}
 		return api.Operation{Kind: "import", Dataset: importInto.Name},
 			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-				out, err := c.Coordinator.Import(ctx, importInto.Name, &importInto.Import, c.ErasedExamples, progress)
+				out, err := c.Coordinator.Import(ctx, importInto.Name, owner, &importInto.Import, c.ErasedExamples, progress)
 				imported := api.Imported{Dataset: datasetResponse(&out.Version), Created: out.Created, Warning: out.Warning}
+				imported.PrivateTo = owner
 				return api.OperationResult{Imported: &imported}, err
 			}, nil
 	case publish == nil && importInto == nil && collect != nil:
