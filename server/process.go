@@ -59,6 +59,9 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 		p.secure.securePeers(peers)
 		defer peers.Listener.Close()
 	}
+	if p.secure == nil && !o.InsecureListen {
+		p.excludeOtherUsers(peers, o.Logger)
+	}
 
 	cluster, err := o.Peers.clusterToJoin(ctx, o.Dir, p.secure)
 	if err != nil {

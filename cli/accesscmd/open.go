@@ -17,6 +17,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/internal/sameuser"
 	"hone/program/child"
 	"hone/spec/usage"
 )
@@ -84,6 +85,10 @@ func open(c *cli.Context) error {
 		Listen(c.Context, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Int("port"))))
 	if err != nil {
 		return fmt.Errorf("--port: %w", err)
+	}
+
+	if restricted, err := sameuser.Restrict(listener, ""); err == nil { // otherwise the sign-in code protects it
+		listener = restricted
 	}
 
 	forwarder := &http.Server{Handler: newForwarder(client), ReadHeaderTimeout: 10 * time.Second}

@@ -104,7 +104,7 @@ Examples:
 			flags.OptionalString("flight",
 				"also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", "disabled"),
 			flags.Bool("insecure-listen",
-				"serve non-loopback addresses without TLS and tokens: any client that can connect has full access"),
+				"serve other users and non-loopback addresses without TLS and tokens: any client that can connect has full access"),
 			flags.Strings("host",
 				"also accept requests for the host `NAME`, as used by a proxy or a forwarded port; repeatable"),
 			cmdutil.GateCommandFlag(),

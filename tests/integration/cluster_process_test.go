@@ -25,7 +25,7 @@ import (
 )
 
 // threeServers starts n1 to n3, which all vote; n1 leads.
-func threeServers(t *testing.T, ctx context.Context, lake string) (c *crew, addresses []string) {
+func threeServers(t *testing.T, ctx context.Context, lake string, flags ...string) (c *crew, addresses []string) {
 	t.Helper()
 	for range 3 {
 		addresses = append(addresses, ports.Reserve(t))
@@ -36,6 +36,7 @@ func threeServers(t *testing.T, ctx context.Context, lake string) (c *crew, addr
 		name := fmt.Sprintf("n%d", i+1)
 		args := []string{"serve", "--node", name, "--data", c.data(name), "--lake", lake, "--listen", address,
 			"--peer-listen", ports.Reserve(t), "--verbose"}
+		args = append(args, flags...)
 		if i > 0 {
 			args = append(args, "--join", addresses[0])
 		}

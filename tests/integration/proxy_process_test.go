@@ -83,7 +83,7 @@ print(run.posted)
 func TestBehindNginx(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
-	c, addresses := threeServers(t, patient(t), filepath.Join(t.TempDir(), "lake"))
+	c, addresses := threeServers(t, patient(t), filepath.Join(t.TempDir(), "lake"), "--insecure-listen")
 	asPage, byDefault := c.nginx("letmein", addresses)
 
 	var table bytes.Buffer
