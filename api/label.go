@@ -60,6 +60,7 @@ type LabelledItem struct {
 	At           string `json:"labelled_at,omitempty" format:"date-time"`
 	Random       bool   `json:"random,omitempty" doc:"Whether the example was drawn at random, and not chosen"`
 	HasTask      bool   `json:"has_task,omitempty" doc:"Whether the example has been exported as a task for a labelling tool"`
+	Kept         bool   `json:"kept,omitempty" doc:"Whether the example's files were copied, so that they outlive its dataset version"`
 
 	Earlier []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced, oldest first"`
 }

@@ -124,14 +124,15 @@ func writeBeside(other, file string, content []byte) error {
 	return os.WriteFile(file, content, 0o644)
 }
 
-// noteDeletedVersions names the first answers for examples whose dataset version no longer exists.
+// noteDeletedVersions names the first answers for examples whose files have gone with their dataset version.
 func noteDeletedVersions(c *cli.Context, request *api.LabelRequest, answers []Answer) {
 	versions, _ := cmdutil.NewClient(c).DatasetVersions(c.Context, request.Dataset) // it fails if all have expired
 	exists := lists.Set(lists.Map(versions, func(d api.Dataset) int { return d.Version }))
 	stored := byExample(request.Examples)
 	late := lists.Filter(answers, func(a Answer) bool {
 		example, _ := queuename.Parse(a.Example)
-		return stored[a.Example].At == "" && !exists[example.Version]
+		item := stored[a.Example]
+		return item.At == "" && !item.Kept && !exists[example.Version]
 	})
 	noteAnswers(c, "Recorded, but left out of the datasets of answers, because their files have expired", late)
 }

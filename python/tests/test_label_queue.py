@@ -134,7 +134,7 @@ def test_only_a_change_gives_a_version_and_each_image_is_stored_once_for_each_la
     assert copies_in_lake(site, picture(1, 0)) == 2, "the day's version, and the answers"
 
     label(site, "frame-0@photos@2", **{"class": "nut"})
-    assert list(answers(site).values()) == ["bolt", "nut", "bolt"]
+    assert list(answers(site).values()) == ["bolt", "bolt", "nut"], "a corrected answer is added last"
     assert versions(site, "photos.answers") == [1, 2, 3, 4]
     assert [hone.answer_of(s) for s in hone.dataset("photos.answers@3", client=site.client)] == ["bolt"] * 3
 

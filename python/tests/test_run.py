@@ -77,9 +77,7 @@ def test_metrics_of_a_task(server: Server) -> None:
                     "iou": math.nan if number else 0.5,
                 }
             )
-    found = server.client.sql(
-        "select error, iou, correct from posed.outcomes order by error"
-    )
+    found = server.client.sql("select error, iou, correct from posed.outcomes order by error")
     assert [list(outcome.values()) for outcome in found] == [
         [1.5, 0.5, True],
         [4.9, None, True],

@@ -429,4 +429,7 @@ func TestRunForgetsErasedSamples(t *testing.T) {
 	if code != cmdutil.ExitOK || stored() > 0 {
 		t.Errorf("exit code %d, and %d samples are still kept\n%s", code, stored(), stderr)
 	}
+	if snapshots, _ := filepath.Glob(filepath.Join(dir, ".hone/server/lake/snapshots/*")); len(snapshots) == 0 {
+		t.Error("the project's server has left no snapshot")
+	}
 }

@@ -226,7 +226,8 @@ func TestAnExportedExampleOutlivesItsVersionC40(t *testing.T) {
 	a.wantExport("notes.awaited", map[string]bool{"ann": true, "bob": true, "eve": false, "zoe": false})
 
 	a.erase("bob@notes@1")
-	a.expect("label import "+a.saved("late.csv", "example,label\nann@notes@1,good\n"), 0)
+	a.says("label import "+a.saved("late.csv", "example,label\nann@notes@1,good\neve@notes@1,good\n"),
+		`their files have expired: "eve@notes@1" (line 3).`)
 	_, err := a.client.PublishAnswers(a.ctx, "notes")
 	noError(t, err)
 	a.expect("lake gc", 0)

@@ -119,7 +119,12 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 	out.Classes = listed.Classes
 	for _, position := range listed.Examples {
 		example := &labelling.Examples[position]
-		item := api.LabelledItem{Label: api.Label{Example: example.Name}, Random: example.Random, HasTask: example.HasTask}
+		item := api.LabelledItem{
+			Label:   api.Label{Example: example.Name},
+			Random:  example.Random,
+			HasTask: example.HasTask,
+			Kept:    example.Published,
+		}
 		if label := example.Current(); label != nil {
 			item.Label = labelOf(example.Name, label.Answer)
 			item.Author = label.Author
