@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/runner/generation/embedded"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -127,6 +128,23 @@ func TestAnErasureReachesEverySnapshotC38(t *testing.T) {
 	a.kill("server")
 	a.restore("--latest")
 	a.wantExport("notes", map[string]bool{"ann": true, "bob": false})
+}
+
+func TestAProjectsServerCollectsOnlyAfterAnErasureC35(t *testing.T) {
+	long.Medium(t)
+	a := newArchive(t, "ann", "bob")
+	a.expect(a.importCommand("old"), 0)
+	a.expect("dataset delete old --reason unused --yes", 0)
+	a.expect(a.importCommand("notes"), 0)
+	noError(t, embedded.PurgeErasures(a.ctx, a.client))
+	a.expect("lake deletions", 0, "old 2 0 no")
+
+	a.erase("bob")
+	noError(t, embedded.PurgeErasures(a.ctx, a.client))
+
+	if left := filesWith(t, "the note of bob", a.lake); len(left) > 0 {
+		t.Errorf("the erased note is in %q", left)
+	}
 }
 
 func TestOnlyAConditionOnPeopleDeletesFromEveryTableC35(t *testing.T) {
