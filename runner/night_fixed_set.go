@@ -85,8 +85,8 @@ func (r *nightRun) validatesOn(source string, set *realdata.Set) bool {
 func (r *nightRun) measureOnFixedSet(ctx context.Context, night *api.Night) (examples int64, _ error) {
 	on := r.trainer.ProjectSet(ctx, r.fixed.name, r.terms.TestVersion)
 	dir := filepath.Join(r.stateDir, "fixed-set")
-	defer filetree.RemoveAll(dir) //nolint:errcheck // the next copy removes what is left
-	images, err := nightly.CopyTests(r.fixed.examples, on.GroundTruth, dir)
+	defer filetree.RemoveAll(dir) //nolint:errcheck // the next call removes what is left
+	images, err := nightly.LinkTests(r.fixed.examples, on.GroundTruth, dir)
 	if err != nil {
 		return 0, err
 	}

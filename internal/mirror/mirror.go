@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"hone/internal/activity"
 	"hone/internal/filetree"
@@ -55,7 +56,8 @@ func (m *Mirror) Update(originals []string) error {
 	if err := os.MkdirAll(m.Dir, 0o777); err != nil {
 		return err
 	}
-	if _, err := rescue.Mark(m.Dir); err != nil {
+	marked, err := rescue.Mark(m.Dir)
+	if err != nil {
 		return err
 	}
 
@@ -65,11 +67,15 @@ func (m *Mirror) Update(originals []string) error {
 		path := m.PathOf(original)
 		_, isKept := index[original]
 
-		var err error
-		if wanted[original].IsDir() {
+		switch {
+		case wanted[original].IsDir():
 			err = os.MkdirAll(path, 0o777)
-		} else if !isKept {
+		case isKept: // package rescue would take an older file for one of the user's
+			err = os.Chtimes(path, time.Time{}, marked)
+		default:
 			err = copyFile(original, path)
+		}
+		if !wanted[original].IsDir() {
 			index[original] = stamps{Original: filetree.StampOf(wanted[original]), Copy: filetree.StampAt(path)}
 		}
 		if err != nil {

@@ -1,12 +1,14 @@
 package mirror
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
+	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/internal/rescue"
 )
@@ -65,13 +67,16 @@ func TestChangesToCopiesNeverReachTheOriginalsC42(t *testing.T) {
 
 func TestACopyIsReusedUntilItsOriginalChanges(t *testing.T) {
 	m, test := newMirror(t)
-	before, err := os.Stat(m.PathOf(test) + "/nut/a.png")
+	held, err := os.Open(m.PathOf(test) + "/nut/a.png") // so no new copy gets its inode
+	must(t, err)
+	defer held.Close()
+	before, err := held.Stat()
 	must(t, err)
 	write(t, "archive/b.png", "relabelled")
 
 	must(t, m.Update([]string{test}))
 
-	if after, err := os.Stat(m.PathOf(test) + "/nut/a.png"); err != nil || !after.ModTime().Equal(before.ModTime()) {
+	if after, err := os.Stat(m.PathOf(test) + "/nut/a.png"); err != nil || !os.SameFile(after, before) {
 		t.Errorf("an unchanged file was copied again: %v", err)
 	}
 	expectContent(t, m.PathOf(test)+"/nut/b.png", "relabelled")
@@ -83,6 +88,29 @@ func TestACopyIsReusedUntilItsOriginalChanges(t *testing.T) {
 	}
 }
 
+func TestAReusedCopyDoesNotOutliveItsOriginal(t *testing.T) {
+	m, test := newMirror(t)
+	must(t, os.Chtimes(m.PathOf(test)+"/nut/a.png", time.Time{}, time.Now().Add(-time.Hour))) // as if made last night
+	restamp(t, m, test+"/nut/a.png")
+	must(t, m.Update([]string{test}))
+
+	must(t, os.Remove("test/nut/a.png"))
+	must(t, m.Remove())
+
+	if kept := rescue.Below(rescue.Dir); len(kept) != 0 {
+		t.Errorf("kept %v", kept)
+	}
+}
+
+// restamp makes the index, and the folder's mark, agree with a copy whose time has changed.
+func restamp(t *testing.T, m *Mirror, original string) {
+	t.Helper()
+	content, err := json.Marshal(map[string]stamps{original: {filetree.StampAt(original), filetree.StampAt(m.PathOf(original))}})
+	must(t, err)
+	must(t, os.WriteFile(m.indexPath(), content, 0o666))
+	rescue.Unmark(m.Dir)
+}
+
 func TestAFileThatACommandHasMovedInIsKeptC42(t *testing.T) {
 	m, test := newMirror(t)
 	moved := m.PathOf(test) + "/only.png"
@@ -91,7 +119,7 @@ func TestAFileThatACommandHasMovedInIsKeptC42(t *testing.T) {
 
 	must(t, m.Remove())
 
-	if kept := rescue.Below(rescue.Dir); len(kept) != 1 {
+	if kept := rescue.Below(rescue.Dir + "/1"); len(kept) != 1 {
 		t.Errorf("kept %v", kept)
 	}
 }
