@@ -54,7 +54,7 @@ func (s *session) useServer(ctx context.Context) error {
 		IsLoopback: s.isEmbedded() && s.options.Listen == "",
 		Warn:       s.WarnNow,
 	}
-	s.trainer.NamesOtherTests = func() bool { return checks.NamedTests(s.Project, s.sources.TrainingPaths()) != nil }
+	s.trainer.NamedTests = func(set string) []string { return checks.NamedTestsOf(s.Project, s.sources.TrainingPaths(), set) }
 
 	design := campaigns.Design{Project: s.Project, Entry: s.entry, IsShared: !s.isEmbedded(), Slots: s.options.Slots}
 	s.campaigns = &campaigns.Set{

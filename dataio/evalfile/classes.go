@@ -42,12 +42,18 @@ func (r *reading) findClasses(head string) error {
 
 	if r.folders != nil {
 		r.noteGroundTruth(r.folders)
-		r.reader.Supports = map[string]int64{}
-		for class, support := range r.folders.Supports() {
-			r.reader.Supports[classes.Spell(class)] = support
-		}
+		r.useFolders(r.folders)
 	}
 	return nil
+}
+
+// useFolders makes class folders the ground truth.
+func (r *reading) useFolders(folders *groundtruth.Set) {
+	r.folders = folders
+	r.reader.Supports = map[string]int64{}
+	for class, support := range folders.Supports() {
+		r.reader.Supports[r.reader.Classes.Spell(class)] = support
+	}
 }
 
 // format returns the layout of the training data, or "" if it is unknown.

@@ -116,6 +116,9 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	}
 
 	if holdsOutcomes && columns.Counts == nil {
+		if err := r.failUnanswered(ctx, table); err != nil {
+			return err
+		}
 		if err := r.addOmittedRows(); err != nil {
 			return err
 		}

@@ -2,13 +2,16 @@ package evalfile
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"path"
 	"slices"
 	"strings"
 
+	"hone/dataio/groundtruth"
 	"hone/dataio/summary"
+	"hone/dataio/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/aggregate"
@@ -17,6 +20,18 @@ import (
 
 // This file makes a figure describe every example of the ground truth. A model seldom omits examples at random, so an
 // omitted example is a failure. The reading stops if it is unknown which examples are omitted, or what they would cost.
+
+// certainty says how a ground truth was chosen for an evaluation set.
+type certainty int
+
+const (
+	// stated is what the user has named for the set.
+	stated certainty = iota
+	// likely is the only evaluation data that a project has for it.
+	likely
+	// unlikely is the default of a project whose training also reads other evaluation data.
+	unlikely
+)
 
 // roster lists the examples of a ground truth, by their positions.
 type roster struct {
@@ -83,6 +98,39 @@ func nameLike(file, otherName, otherFile string) string {
 	return file
 }
 
+// chooseTruth sets the certainty. Unless the results are known to be about the ground truth, it replaces that by the
+// class folders that the training names.
+func (r *reading) chooseTruth(isKnown bool) {
+	t := r.Training
+	if isKnown || t == nil || (!t.IsTruthAssumed && r.GroundTruth != "") {
+		return
+	}
+	r.certainty = likely
+	if len(t.NamedTests) == 0 {
+		return
+	}
+
+	options := r.truthOptions()
+	options.EvalSet = r.setName()
+	folders, err := groundtruth.OpenClasses(t.NamedTests[0], options)
+	if len(t.NamedTests) > 1 || folders == nil || err != nil { // the path may have anything
+		r.certainty = unlikely
+		return
+	}
+	r.GroundTruth = t.NamedTests[0]
+	r.useFolders(folders)
+	t.TruthCopy = ""
+}
+
+// leadsAnyRowToTruth reports whether a row of Output has the path of a file of the ground truth.
+func (r *reading) leadsAnyRowToTruth() (leads bool, _ error) {
+	err := r.visitRows(func(outcome row) error {
+		leads = leads || r.leadsToTruth(outcome.text(exampleField))
+		return nil
+	})
+	return leads, err
+}
+
 // findRoster returns the examples of the ground truth, or nil if it has neither class folders nor rows.
 func (r *reading) findRoster() *roster {
 	if r.folders != nil {
@@ -119,10 +167,38 @@ func (r *reading) readCoverage(truth *roster) (*coverage, error) {
 	return c, err
 }
 
+// failUnanswered marks the rows of Output as failures that have a label, and no prediction to compare it with.
+func (r *reading) failUnanswered(ctx context.Context, table *tablefile.TableFile) error {
+	column := r.column(table, predictionField)
+	isJudged := r.isJoined || r.column(table, append([]string{correctField}, r.reader.Metrics...)...) != ""
+	if column == "" || isJudged || r.space.HasColumn(predictionField) || (r.Training == nil && r.GroundTruth == "") {
+		return nil
+	}
+	pairs, err := table.Pairs(ctx, column, column)
+	if err != nil || !slices.Contains(pairs, [2]string{}) {
+		return err
+	}
+
+	return r.editRows(func(outcome row) error {
+		if outcome[correctField] == nil && outcome.text(predictionField) == "" && r.classOf(outcome) != "" {
+			outcome[correctField] = false
+		}
+		return nil
+	})
+}
+
 // addOmittedRows adds a failure to Output for each example of the ground truth that has no row.
 func (r *reading) addOmittedRows() error {
+	if r.Training != nil && r.Training.KeepsOmissions {
+		return nil
+	}
+	isKnown := r.isJoined
+	if !isKnown && r.folders != nil {
+		isKnown, _ = r.leadsAnyRowToTruth() // readCoverage reports an unreadable row
+	}
+	r.chooseTruth(isKnown)
 	truth := r.findRoster()
-	if truth == nil || (r.Training != nil && r.Training.KeepsOmissions) {
+	if truth == nil {
 		return nil
 	}
 	c, err := r.readCoverage(truth)
@@ -132,9 +208,9 @@ func (r *reading) addOmittedRows() error {
 
 	// Names can match by chance, since splits often number their examples alike.
 	names := lists.SortedKeys(c.names)
-	isSameSet := r.isJoined || r.Truth == StatedTruth || slices.ContainsFunc(names, r.leadsToTruth)
-	hasOtherFiles := len(c.found) == 0 && r.Truth != StatedTruth && imagefile.HasExtension(path.Ext(names[0]))
-	if hasOtherFiles || (!isSameSet && r.Truth == UnlikelyTruth) {
+	isSameSet := r.certainty == stated || slices.ContainsFunc(names, r.leadsToTruth)
+	hasOtherFiles := len(c.found) == 0 && r.certainty != stated && imagefile.HasExtension(path.Ext(names[0]))
+	if hasOtherFiles || (!isSameSet && r.certainty == unlikely) {
 		return nil
 	}
 
@@ -215,14 +291,15 @@ func (r *reading) appendFailures(failures []row) error {
 // from these examples alone.
 func (r *reading) omittedCounts(counts []summary.Count, hasMetrics bool) ([]countedRow, error) {
 	total := int(lists.SumOf(counts, func(c summary.Count) int64 { return c.Examples }))
-	if total == 0 || r.Truth == UnlikelyTruth || (r.Training != nil && r.Training.KeepsOmissions) {
+	if total == 0 || (r.Training != nil && r.Training.KeepsOmissions) {
 		return nil, nil
 	}
+	r.chooseTruth(false /* isKnown */)
 	truth := r.findRoster()
 	switch {
-	case truth == nil || total >= truth.size || (r.truth != nil && r.truth.splitKey != ""):
+	case truth == nil || r.certainty == unlikely || total >= truth.size || (r.truth != nil && r.truth.splitKey != ""):
 		return nil, nil
-	case r.Truth == DefaultTruth:
+	case r.certainty == likely:
 		return nil, r.incompleteError(total, truth.size, r.statedTruthRemedy())
 	case hasMetrics || r.Training == nil:
 		return nil, r.incompleteError(total, truth.size, r.everyExampleRemedy())

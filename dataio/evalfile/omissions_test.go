@@ -11,7 +11,13 @@ import (
 
 var fourFiles = map[string]string{"bolt/1.png": "a", "bolt/2.png": "b", "screw/3.png": "c", "screw/4.png": "d"}
 
-func withTruth(kind TruthKind) func(*Options) { return func(o *Options) { o.Truth = kind } }
+// assumed makes the ground truth a project's default, whose training names some further evaluation data.
+func assumed(named ...string) func(*Options) {
+	return func(o *Options) {
+		o.Training.IsTruthAssumed = true
+		o.Training.NamedTests = named
+	}
+}
 
 func TestAnExampleWithoutARowIsAFailure(t *testing.T) {
 	long.Medium(t)
@@ -28,14 +34,14 @@ func TestAnExampleWithoutARowIsAFailure(t *testing.T) {
 	}
 	trials := map[string]trial{
 		"predictions":             {content: predictions, want: half, warns: warning},
-		"of a default truth":      {content: predictions, change: withTruth(UnlikelyTruth), want: half, warns: warning},
+		"of a default truth":      {content: predictions, change: assumed("other", "data"), want: half, warns: warning},
 		"rows with their results": {content: judged, want: half, warns: warning},
 		"names that may coincide": {
 			content: replaced(judged, "bolt/", "", "screw/", ""),
-			change:  withTruth(DefaultTruth),
+			change:  assumed(),
 			says:    "write ground_truth: {held-out: ",
 		},
-		"the files of another set": {content: replaced(judged, ".png", "0.png"), change: withTruth(DefaultTruth), want: all},
+		"the files of another set": {content: replaced(judged, ".png", "0.png"), change: assumed(), want: all},
 		"rows without names":       {content: "label,prediction\nbolt,bolt\n", says: "{COLUMN: example}"},
 		"all rows without names":   {content: "label,correct\nbolt,1\nbolt,1\nbolt,1\nbolt,0\n", want: "bolt 3/4"},
 		"a metric":                 {content: "example,iou\nbolt/1.png,0.9\n", metric: "iou", says: "report every example"},
@@ -56,8 +62,8 @@ func TestAnExampleWithoutARowIsAFailure(t *testing.T) {
 		"counts":                    {content: counts, want: "bolt 2/2 screw 1/2", warns: "1 of the 4"},
 		"rows with counts":          {content: "label,prediction,count\nbolt,bolt,2\n", want: "bolt 2/2 screw 0/2", warns: warning},
 		"printed counts":            {content: "Got 2/2\n", change: printed("Got {correct}/{total}"), want: "unknown 2/4", warns: warning},
-		"counts of a default truth": {content: counts, change: withTruth(DefaultTruth), says: "write ground_truth"},
-		"counts of other data":      {content: counts, change: withTruth(UnlikelyTruth), want: "bolt 2/2 screw 1/1"},
+		"counts of a default truth": {content: counts, change: assumed(), says: "write ground_truth"},
+		"counts of other data":      {content: counts, change: assumed("other", "data"), want: "bolt 2/2 screw 1/1"},
 		"a metric of too few":       {content: "true,bolt,screw\nbolt,2,0\nscrew,0,1\n", metric: "f1", says: "report every example"},
 	}
 	for name, c := range trials {
@@ -78,6 +84,34 @@ func TestAnOmittedExampleGetsTheNameThatAnotherModelGivesIt(t *testing.T) {
 			t.Errorf("beside %s: %v, want %s", first, names, want)
 		}
 	}
+}
+
+func TestAnEmptyPredictionBesideALabelIsAFailure(t *testing.T) {
+	results, err := trial{content: "example,label,prediction\na,bolt,bolt\nb,bolt,\n"}.read(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if rows := rowsOf(t, results); rows[1][correctField] != false {
+		t.Errorf("got %v", rows)
+	}
+}
+
+func TestOmissionsAreFoundInTheFolderThatOnlyTheTrainingNames(t *testing.T) {
+	dir := t.TempDir()
+	for name, content := range fourFiles {
+		writeFile(t, filepath.Join(dir, name), content)
+	}
+
+	runTrials(t, map[string]trial{
+		"rows": {
+			content: fmt.Sprintf("file,prediction\n%s/bolt/1.png,bolt\n", dir),
+			change:  assumed(dir),
+			want:    "bolt 1/2 screw 0/2",
+			warns:   "3 of the 4",
+		},
+		"counts":     {content: "Got 3/3\n", change: func(o *Options) { assumed(dir)(o); o.Pattern = "Got {correct}/{total}" }, says: "write ground_truth"},
+		"all counts": {content: "class,correct,total\nbolt,2,2\nscrew,1,2\n", change: assumed(dir), want: "bolt 2/2 screw 1/2"},
+	})
 }
 
 func TestOmissionsAreFoundInTheTrainersChangedCopy(t *testing.T) {

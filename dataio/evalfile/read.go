@@ -43,8 +43,6 @@ type Options struct {
 	Pattern string
 	// GroundTruth is the folder, table or COCO file with the examples' labels, or "".
 	GroundTruth string
-	// Truth says how certain it is that the results are about the examples of GroundTruth.
-	Truth TruthKind
 	// SetName is the evaluation set that the results are for. It chooses among the rows of several sets.
 	SetName string
 	// EvalSet, if it is named after one of the ground truth's splits, chooses that split.
@@ -61,18 +59,6 @@ type Options struct {
 	Training *Training
 }
 
-// TruthKind says how a ground truth was chosen for an evaluation set.
-type TruthKind int
-
-const (
-	// StatedTruth is what the user has named for the set.
-	StatedTruth TruthKind = iota
-	// DefaultTruth is a project's only evaluation data.
-	DefaultTruth
-	// UnlikelyTruth is the default of a project whose training also reads other evaluation data.
-	UnlikelyTruth
-)
-
 // Training describes the samples that a model was trained on.
 type Training struct {
 	// Format is the layout of {data}, and Classes has the classes by their numbers there.
@@ -88,6 +74,10 @@ type Training struct {
 	Original func(name string) string
 	// ConvertedTruth is the COCO file into which the ground truth was converted for the trainer, or "".
 	ConvertedTruth string
+	// IsTruthAssumed is set if the ground truth is only the project's default for the set.
+	IsTruthAssumed bool
+	// NamedTests are the undeclared evaluation data that the training may read for the set instead.
+	NamedTests []string
 	// TruthCopy is the folder in which the trainer has found the ground truth's files, or "".
 	TruthCopy string
 	// OtherSets, if set, returns the names of the examples in each of the training's other evaluation sets.
@@ -127,6 +117,8 @@ type reading struct {
 	truth *truthTable
 	// isJoined is set if the rows have got their labels from the ground truth.
 	isJoined bool
+	// certainty says how certain it is that the results are about the ground truth.
+	certainty certainty
 	// unselected names the examples of the rows that a selection has left out.
 	unselected []string
 }

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"hone/internal/filetree"
 	"hone/internal/lists"
@@ -41,6 +40,21 @@ func NamedTests(p *project.Project, trainingPaths []string) []string {
 		return others
 	}
 	return lists.SortedKeys(lists.Set(tests))
+}
+
+// NamedTestsOf returns those of the [NamedTests] whose names say that they are for evaluation, and fit a set's name
+// if any do.
+func NamedTestsOf(p *project.Project, trainingPaths []string, set string) []string {
+	tests := lists.Filter(NamedTests(p, trainingPaths), evaluationFolder.MatchString)
+	if fitting := lists.Filter(tests, func(path string) bool { return fitsSet(path, set) }); fitting != nil {
+		return fitting
+	}
+	return tests
+}
+
+// fitsSet reports whether a path and a set are both named for validation, or both are not.
+func fitsSet(path, set string) bool {
+	return validationName.MatchString(path) == validationName.MatchString(set)
 }
 
 // evaluationSplits returns a path if it has a name such as test, and otherwise its entries that have one.
@@ -108,8 +122,6 @@ func (t *Tests) mayBeDataOf(path, set string) bool {
 	if !t.isNamed(path) && script.GroundTruthOf(set) != path {
 		return false
 	}
-
-	name, _, _ := strings.Cut(set, "@")
-	fits := func(path string) bool { return validationName.MatchString(path) == validationName.MatchString(name) }
-	return fits(path) || !slices.ContainsFunc(t.named, func(other *testSet) bool { return fits(other.path) })
+	hasBetter := slices.ContainsFunc(t.named, func(other *testSet) bool { return fitsSet(other.path, set) })
+	return fitsSet(path, set) || !hasBetter
 }

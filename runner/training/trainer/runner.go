@@ -39,8 +39,8 @@ type Runner struct {
 	AfterRound func(context.Context, project.Job) error
 	// DatasetOf, if set, returns the version that replaces that of a published round, or "".
 	DatasetOf func(ctx context.Context, j project.Job, round int) (string, error)
-	// NamesOtherTests, if set, reports whether the training reads evaluation data that the project does not declare.
-	NamesOtherTests func() bool
+	// NamedTests, if set, returns the undeclared evaluation data that the training may read for a set.
+	NamedTests func(set string) []string
 	// CheckData is called when {data} is complete, before a script trains on it.
 	CheckData func(ctx context.Context, campaign string, round int, folder *export.Folder) error
 

@@ -152,10 +152,14 @@ func lastCheckpoint(paths []string) []string {
 func (s *scriptResults) prepareSet(ctx context.Context, set, source string) (string, evalfile.Options, error) {
 	options := s.readOptions()
 	options.GroundTruth = s.Script.GroundTruthOf(set)
-	options.Truth = s.truthKind(set)
 	options.SetName = set
 	options.EvalSet = s.Reading(set).EvalSet
 	options.IsImported = s.isDataset(ctx, set)
+	_, isStated := s.Script.GroundTruth[set]
+	options.Training.IsTruthAssumed = !isStated && s.Script.OwnGroundTruth(set) == ""
+	if options.Training.IsTruthAssumed && s.NamedTests != nil {
+		options.Training.NamedTests = s.NamedTests(set)
+	}
 	if options.GroundTruth == s.Script.Validation {
 		options.Training.ConvertedTruth = s.dataFolder.ConvertedCOCO(options.EvalSet)
 		options.Training.TruthCopy = filepath.Join(s.dataFolder.Dir, "val")
@@ -167,17 +171,6 @@ func (s *scriptResults) prepareSet(ctx context.Context, set, source string) (str
 	}
 	path, err := s.findFile(source, &options)
 	return path, options, err
-}
-
-// truthKind says how certain it is that a set's results are about the examples of its ground truth.
-func (s *scriptResults) truthKind(set string) evalfile.TruthKind {
-	switch {
-	case s.Script.OwnGroundTruth(set) != "":
-		return evalfile.StatedTruth
-	case s.NamesOtherTests != nil && s.NamesOtherTests():
-		return evalfile.UnlikelyTruth
-	}
-	return evalfile.DefaultTruth
 }
 
 // examplesOfOtherSets returns the names of the examples in each set but one. It skips a set that cannot be read, whose
