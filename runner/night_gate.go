@@ -197,7 +197,8 @@ func (r *nightRun) compareWith(ctx context.Context, earlier *api.Night, evalSet 
 	// The random labels change from night to night, and a night cannot evaluate its model on a person's further sets.
 	isRequired := func(set string) bool { return set == humanize.Unversioned(r.fixed.name) }
 	names := [2]string{earlier.Model.Name, r.modelName()}
-	gate, err := verdicts.Versions(ctx, r.client, names, verdicts.Scope{Space: r.name, EvalSet: evalSet, IsRequired: isRequired})
+	scope := verdicts.Scope{Space: r.name, EvalSet: evalSet, IsRequired: isRequired}
+	gate, err := verdicts.Versions(ctx, r.client, names, scope)
 	if err == nil {
 		r.night.Comparisons = append(r.night.Comparisons, lists.Map(gate.Sets, r.newComparison)...)
 		err = gate.WhyUndecided

@@ -164,7 +164,8 @@ func (r *productionRun) addProject(ctx context.Context, hosted *Hosted) (stopWor
 
 // hasSameBeforeCommand reports whether the key before is a command, and is as it was in the experiment.
 func (r *productionRun) hasSameBeforeCommand() bool {
-	return r.BeforeCommand() != "" && r.Before == r.entry.Terms.Before && !r.sources.HasBeforeChanged(r.entry.Files, r.entry.Data)
+	isSameCommand := r.BeforeCommand() != "" && r.Before == r.entry.Terms.Before
+	return isSameCommand && !r.sources.HasBeforeChanged(r.entry.Files, r.entry.Data)
 }
 
 // startOnlyWorker starts the worker of the project's own server.

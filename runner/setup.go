@@ -54,7 +54,9 @@ func (s *session) useServer(ctx context.Context) error {
 		IsLoopback: s.isEmbedded() && s.options.Listen == "",
 		Warn:       s.WarnNow,
 	}
-	s.trainer.NamedTests = func(set string) []string { return checks.NamedTestsOf(s.Project, s.sources.TrainingPaths(), set) }
+	s.trainer.NamedTests = func(set string) []string {
+		return checks.NamedTestsOf(s.Project, s.sources.TrainingPaths(), set)
+	}
 
 	design := campaigns.Design{Project: s.Project, Entry: s.entry, IsShared: !s.isEmbedded(), Slots: s.options.Slots}
 	s.campaigns = &campaigns.Set{

@@ -56,7 +56,8 @@ func (r *Request) gate(ctx context.Context, names [2]string, isRequired func(set
 	if err != nil {
 		return nil, err
 	}
-	if trained, found := lists.First(omitted, func(row setRow) bool { return row.IsTrainedOn }); found && len(pairings) == 0 {
+	trained, hasTrained := lists.First(omitted, func(row setRow) bool { return row.IsTrainedOn })
+	if hasTrained && len(pairings) == 0 {
 		return nil, trainedOnError(trained.Name)
 	}
 	if len(pairings) == 0 {

@@ -110,7 +110,9 @@ func (d *Data) create(ctx context.Context, name string, seed int) (api.Dataset, 
 	return importCollection(ctx, d.Client, name, d.Space.Name, samples)
 }
 
-func importCollection(ctx context.Context, client *api.Client, name, space string, samples *collection) (api.Dataset, error) {
+func importCollection(
+	ctx context.Context, client *api.Client, name, space string, samples *collection,
+) (api.Dataset, error) {
 	defer activity.Begin("Importing the data of before")()
 
 	request := api.Import{Space: space, Split: loop.Train.String(), Origin: string(loop.Synthetic)}

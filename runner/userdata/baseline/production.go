@@ -130,7 +130,9 @@ func CheckName(campaign string) error {
 
 // Mix publishes a campaign's version together with samples of the baseline, at the recipe's shares. It repeats samples
 // if the baseline has too few. A repeated call returns the same version.
-func (r *Recipe) Mix(ctx context.Context, own api.Dataset, c *loop.Campaign, notef func(string, ...any)) (api.Dataset, error) {
+func (r *Recipe) Mix(
+	ctx context.Context, own api.Dataset, c *loop.Campaign, notef func(string, ...any),
+) (api.Dataset, error) {
 	if mixed, err := r.client.Dataset(ctx, own.Name+mixedSuffix, 0); !errors.Is(err, loop.ErrNotFound) {
 		return mixed, err
 	}
@@ -139,7 +141,8 @@ func (r *Recipe) Mix(ctx context.Context, own api.Dataset, c *loop.Campaign, not
 	pool := r.stored
 	var err error
 	if r.Command != nil {
-		pool, err = r.Command.importFresh(ctx, own.Name, uint64(math.Ceil(surplus*float64(r.Samples(uint64(own.Samples))))))
+		count := math.Ceil(surplus * float64(r.Samples(uint64(own.Samples))))
+		pool, err = r.Command.importFresh(ctx, own.Name, uint64(count))
 	}
 	if err != nil {
 		return api.Dataset{}, err
