@@ -16,6 +16,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/wait"
+	"hone/lake"
 	"hone/loop"
 	"hone/server/ca"
 	"hone/server/httpapi/access"
@@ -26,8 +27,10 @@ import (
 func OperatorTokenPath(data string) string { return filepath.Join(data, "operator.token") }
 
 // newGuard returns the node's access control. A server requires tokens if and only if it has a CA.
-func newGuard(coord *coordinator.Coordinator, secure *nodeTLS, dir, auditLog string, log *slog.Logger) *access.Guard {
-	o := access.Options{Coordinator: coord, Logger: log}
+func newGuard(
+	coord *coordinator.Coordinator, store *lake.Lake, secure *nodeTLS, dir, auditLog string, log *slog.Logger,
+) *access.Guard {
+	o := access.Options{Coordinator: coord, Lake: store, Logger: log}
 	if secure != nil {
 		o.Authority = secure.authority
 		o.LogOnly = secure.options.Migrating

@@ -252,7 +252,7 @@ func (p *process) serve(
 	// The HTTP API, and the web UI in front of it.
 	mux := http.NewServeMux()
 	requests := httpapi.NewRequestLog(o.Logger)
-	guard := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger)
+	guard := newGuard(coord, store, p.secure, o.Dir, o.AuditLog, o.Logger)
 	operatorToken := newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
 	routes := httpapi.NewAPI(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
 

@@ -294,7 +294,7 @@ func restoreCluster(c *cli.Context) error {
 	var restored replica.Restored
 	restore := func(snapshot io.Reader) (_ api.Snapshot, err error) {
 		restored, err = replica.RestoreSnapshot(c.Context, server.RaftDir(dir), node, snapshot, store)
-		warnOfTokens(c.App.ErrWriter, restored.Tokens)
+		listTokens(c.App.ErrWriter, restored.Tokens)
 		return restored.Snapshot, err
 	}
 
@@ -313,12 +313,12 @@ func restoreCluster(c *cli.Context) error {
 }
 
 // warnOfTokens lists the tokens of a restored snapshot, which cannot know of later revocations.
-func warnOfTokens(w io.Writer, tokens []state.Token) {
+func listTokens(w io.Writer, tokens []state.Token) {
 	if len(tokens) == 0 {
 		return
 	}
 	fmt.Fprintln(w,
-		"Warning: these tokens are valid again, even if they were revoked after the snapshot. Revoke those again with hone token revoke:")
+		"The restored cluster accepts these tokens:")
 	accesscmd.WriteTokens(w, lists.Map(tokens, func(t state.Token) api.TokenInfo { return access.Describe(&t) }))
 	fmt.Fprintln(w,
 		"Start the node with --ca and the old cluster's ca.key. With --secure alone, run hone token recover; with neither, it requires no tokens.")

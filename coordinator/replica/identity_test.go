@@ -167,6 +167,10 @@ func TestRestoreSnapshotAgain(t *testing.T) {
 // lakeOf is a cluster's lake, in which there is nothing.
 type lakeOf struct{ owner string }
 
+func (l *lakeOf) Records(context.Context, string) (map[string]time.Time, error) {
+	return map[string]time.Time{}, nil
+}
+
 func (l *lakeOf) Owner(context.Context) (string, error) { return l.owner, nil }
 
 func (l *lakeOf) Transfer(_ context.Context, cluster string) error {

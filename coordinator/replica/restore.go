@@ -51,6 +51,8 @@ type Lake interface {
 	Transfer(ctx context.Context, cluster string) error
 	// Objects lists the objects of a kind that were put under an epoch up to last.
 	Objects(ctx context.Context, kind string, last uint64) iter.Seq2[loop.Object, error]
+	// Records returns the paths of a folder's records, each with its time.
+	Records(ctx context.Context, folder string) (map[string]time.Time, error)
 }
 
 // UnusableSnapshot is the error for a snapshot that is corrupt, or references objects that the lake lacks.
@@ -61,7 +63,7 @@ func (u UnusableSnapshot) Unwrap() error { return u.error }
 // Restored describes a restored snapshot.
 type Restored struct {
 	api.Snapshot
-	// Tokens are those that the new cluster accepts. Some may have been revoked after the snapshot was taken.
+	// Tokens are those that the new cluster accepts.
 	Tokens []state.Token
 	// State is the new cluster's.
 	State *state.State
@@ -116,6 +118,10 @@ func restoreSnapshot(
 		return Restored{}, err
 	}
 	if err := checkLakeComplete(ctx, restored, lake); err != nil {
+		return Restored{}, err
+	}
+
+	if err := repeatRevocations(ctx, restored, lake); err != nil {
 		return Restored{}, err
 	}
 

@@ -254,6 +254,14 @@ func (s *State) endTokens(c *EndTokens) Event {
 	return AccessChanged{Duplicate: duplicate}
 }
 
+// RestoreRevocation revokes a token of a restored state that no node has yet, as [State.ResetCluster] changes that state.
+func (s *State) RestoreRevocation(id string, at int64) {
+	if t := s.access.tokens[id]; t.Revoked == nil {
+		t.Revoked = &at
+		s.access.tokens[id] = t
+	}
+}
+
 // assignOwner applies [AssignOwner], a compare-and-swap of a resource's owner.
 func (s *State) assignOwner(c *AssignOwner) Event {
 	a := c.Assignment

@@ -324,10 +324,12 @@ func revokingClosesConnections(g *guarded, _, bob string) {
 }
 
 func restoreListsTokens(g *guarded, _, _ string) {
+	g.token("stolen", api.RoleTuner)
 	g.output(g.client.Token, "cluster", "snapshot", "--to", g.data("snapshot"))
+	g.output(g.client.Token, "token", "revoke", "stolen")
 	g.kill("server")
 	out := g.output("", "cluster", "restore", g.data("snapshot"), "--data", g.data("restored"), "--lake", g.data("server/lake"))
-	if !strings.Contains(out, "valid again") || !strings.Contains(out, "\nann ") || strings.Contains(out, "\nbob ") {
+	if strings.Contains(out, "\nstolen ") || !strings.Contains(out, "\nann ") || strings.Contains(out, "\nbob ") {
 		g.t.Errorf("restore printed:\n%s", out)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/deletionlog"
 	"hone/coordinator/replica"
 	"hone/server/ca"
 	"hone/server/httpapi/route"
@@ -31,6 +32,8 @@ type Options struct {
 	Authority *ca.Authority
 	// LogOnly logs what would be refused, and allows it. The routes that grant access are enforced all the same.
 	LogOnly bool
+	// Lake, if set, gets a record of each revoked token.
+	Lake deletionlog.Store
 	// SSO enables single sign-on. It needs an Authority.
 	SSO *sso.Config
 	// AuditLog is the file to which the audit log is appended, or "". The file AuditPosition records how far it goes.

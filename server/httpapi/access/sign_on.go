@@ -85,7 +85,7 @@ func (c *routes) refusePerson(ctx context.Context, p *sso.Person) error {
 	}
 
 	if len(command.IDs) > 0 {
-		if _, err := c.Node.Propose(ctx, state.Command{EndTokens: command}); err != nil {
+		if err := c.revoke(ctx, command); err != nil {
 			return err
 		}
 	}

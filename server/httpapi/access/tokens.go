@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -136,10 +137,25 @@ func (c *routes) revokeToken(ctx context.Context, in *revokeRequest) (api.TokenL
 	if in.Body != nil {
 		command.Reason = in.Body.Reason
 	}
-	if _, err := c.Node.Propose(ctx, state.Command{EndTokens: command}); err != nil {
+	if err := c.revoke(ctx, command); err != nil {
 		return api.TokenList{}, err
 	}
 	return c.tokensWhere(matches), nil
+}
+
+// revoke ends some tokens, and then records that in the lake for a restore. A failing lake must not delay the end.
+func (c *routes) revoke(ctx context.Context, command *state.EndTokens) error {
+	if _, err := c.Node.Propose(ctx, state.Command{EndTokens: command}); err != nil || c.guard.Lake == nil {
+		return err
+	}
+
+	ctx = context.WithoutCancel(ctx) // the caller may have revoked its own token
+	for _, id := range command.IDs {
+		if err := c.guard.Lake.PutRecord(ctx, replica.RevocationPath(id), nil); err != nil {
+			return fmt.Errorf("the token is revoked, but the lake has no record of that yet, so repeat the request: %w", err)
+		}
+	}
+	return nil
 }
 
 func (c *routes) tokensWhere(keep func(*state.Token) bool) api.TokenList {
