@@ -151,7 +151,7 @@ func startProcess(
 	return p, nil
 }
 
-// supervise reads the output until the process exits. It then kills its descendants, lets the readers drain
+// supervise reads the output until the process exits. It then ends its descendants, lets the readers drain
 // the pipes, and closes them.
 func (p *process) supervise(stdout, stderr *os.File, groupReaper *reaper) {
 	var readers sync.WaitGroup
@@ -160,9 +160,12 @@ func (p *process) supervise(stdout, stderr *os.File, groupReaper *reaper) {
 
 	p.status = p.program.Wait()
 	close(p.exited)
-	p.survivors = p.hasSurvivors()
+	p.survivors = p.hasSurvivorsAfter(drainTimeout)
 	if p.survivors {
-		_ = syscall.Kill(-p.program.ID, syscall.SIGKILL) // a negative ID names the group
+		_ = syscall.Kill(-p.program.ID, syscall.SIGTERM) // a negative ID names the group
+	}
+	if p.survivors && p.hasSurvivorsAfter(min(p.grace, supervisor.Grace)) {
+		_ = syscall.Kill(-p.program.ID, syscall.SIGKILL)
 	}
 
 	groupReaper.unregister(p.program.ID)
@@ -211,11 +214,10 @@ func (p *process) read(stdout *os.File) {
 	}
 }
 
-// hasSurvivors reports whether other processes of the group outlived this one. It waits briefly, since they may be
-// about to exit.
-func (p *process) hasSurvivors() bool {
+// hasSurvivorsAfter reports whether other processes of the group are still alive after a timeout.
+func (p *process) hasSurvivorsAfter(timeout time.Duration) bool {
 	for startedAt := time.Now(); groupAlive(p.program.ID); time.Sleep(20 * time.Millisecond) {
-		if time.Since(startedAt) >= drainTimeout {
+		if time.Since(startedAt) >= timeout {
 			return true
 		}
 	}
@@ -317,8 +319,9 @@ type stopResult struct {
 }
 
 // killTimeout is how long to wait for a process after SIGKILL. A process in uninterruptible sleep, in a GPU
-// driver or on a network disk, never exits, and waiting for it would block the caller forever.
-const killTimeout = 10 * time.Second
+// driver or on a network disk, never exits, and waiting for it would block the caller forever. It includes
+// the grace of the process's group, and that of its other descendants.
+const killTimeout = 5*time.Second + 2*supervisor.Grace
 
 // awaitGone waits until the process is gone, and abandons it after killTimeout.
 func (p *process) awaitGone() {

@@ -10,7 +10,11 @@ import (
 	"runtime"
 	"strconv"
 	"syscall"
+	"time"
 )
+
+// Grace is the time between SIGTERM and SIGKILL for the descendants that a program has left.
+const Grace = 5 * time.Second
 
 const (
 	// name is the first argument of a supervisor. The others are the program's process group, the number of the
@@ -115,7 +119,7 @@ func (p *Process) Kill() {
 	_, _ = p.connection.Write([]byte{0})
 }
 
-// Close kills the program's remaining descendants, and waits until they are gone.
+// Close ends the program's remaining descendants, and waits until they are gone.
 func (p *Process) Close() {
 	if p.connection != nil {
 		_ = p.connection.Close()

@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"strconv"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -67,8 +68,7 @@ func supervise(arguments []string) {
 		case <-childEnded:
 		case _, isOpen := <-killRequests:
 			if !isOpen {
-				for killChildren() { // their children have become ours
-				}
+				endDescendants(childEnded)
 				return
 			}
 			if isRunning {
@@ -93,15 +93,66 @@ func startProgram(path string, arguments []string, group, connectionNumber int) 
 	return id, err
 }
 
+// endDescendants asks the remaining descendants to end, so that a server can remove its socket. After [Grace], it kills
+// them. A process whose parent has ended becomes a child, and gets its signal then.
+func endDescendants(childEnded <-chan os.Signal) {
+	deadline := time.After(Grace)
+	asked := map[int]bool{}
+	for isWaiting := true; isWaiting && askChildren(asked); {
+		select {
+		case <-childEnded:
+		case <-time.After(Grace / 50): // no signal announces an orphan whose parent was not our child
+		case <-deadline:
+			isWaiting = false
+		}
+	}
+	for killChildren() {
+	}
+}
+
+// askChildren sends SIGTERM to the children that have had none, and reports whether any is left to wait for. A child
+// that leads a process group gets it with the group, because a shell does not pass it on. A second signal could
+// interrupt the clean-up, so asked keeps the targets: IDs of processes, and negated IDs of groups.
+func askChildren(asked map[int]bool) bool {
+	running, isWaiting := runningChildren()
+	for _, id := range running {
+		group, _ := syscall.Getpgid(id) // a child that has not been reaped exists
+		target := id
+		if group == id {
+			target = -id
+		}
+		if asked[id] || asked[-group] || syscall.Kill(target, syscall.SIGTERM) == nil {
+			asked[target] = true
+			isWaiting = true
+		}
+	}
+	return isWaiting
+}
+
 // killChildren kills and reaps the children of this process, and reports whether there was any. It leaves those that
 // belong to another user.
-func killChildren() (found bool) {
+func killChildren() bool {
+	running, hasReaped := runningChildren()
+	var killed []int
+	for _, id := range running {
+		if syscall.Kill(id, syscall.SIGKILL) == nil {
+			killed = append(killed, id)
+		}
+	}
+
+	for _, id := range killed {
+		_, _ = syscall.Wait4(id, nil, 0, nil) // if a signal interrupts this, the next call reaps the child
+	}
+	return hasReaped || len(killed) > 0
+}
+
+// runningChildren reaps the children that have ended, and returns the others.
+func runningChildren() (running []int, hasReaped bool) {
 	if _, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil); errors.Is(err, syscall.ECHILD) {
-		return false
+		return nil, false
 	}
 
 	entries, _ := os.ReadDir("/proc")
-	var killed []int
 	for _, entry := range entries {
 		id, err := strconv.Atoi(entry.Name())
 		if err != nil || id <= 0 {
@@ -113,14 +164,10 @@ func killChildren() (found bool) {
 		switch {
 		case err != nil:
 		case reaped == id:
-			found = true
-		case syscall.Kill(id, syscall.SIGKILL) == nil:
-			killed = append(killed, id)
+			hasReaped = true
+		default:
+			running = append(running, id)
 		}
 	}
-
-	for _, id := range killed {
-		_, _ = syscall.Wait4(id, nil, 0, nil) // if a signal interrupts this, the next call reaps the child
-	}
-	return found || len(killed) > 0
+	return running, hasReaped
 }

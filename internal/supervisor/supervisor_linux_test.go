@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"syscall"
 	"testing"
+
+	"hone/tests/long"
 )
 
 // startShell starts a script, and returns the reading end of its standard output.
@@ -100,5 +102,36 @@ func TestAProgramLeadsItsGroupAndOwnsItsOutput(t *testing.T) {
 func TestAMissingProgramIsAnError(t *testing.T) {
 	if _, err := Start(exec.CommandContext(t.Context(), "/no/such/program"), 0); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestADaemonMayCleanUpBeforeItIsKilled(t *testing.T) {
+	const server = `sleep 60 & trap "echo cleaned; exit" TERM; echo $$; wait; wait`
+	for name, script := range map[string]string{
+		"a daemon":                         `setsid sh -c '` + server + `' &`,
+		"behind a shell that does not end": `export server='` + server + `'; setsid sh -c 'trap : TERM; sh -c "$server"; :' &`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, output := startShell(t, script)
+			daemon := readID(t, output)
+			p.Wait()
+			p.Close()
+
+			if said, _ := io.ReadAll(output); string(said) != "cleaned\n" || exists(daemon) {
+				t.Errorf("it said %q; it exists: %v", said, exists(daemon))
+			}
+		})
+	}
+}
+
+func TestADaemonThatIgnoresTheRequestIsKilled(t *testing.T) {
+	long.Medium(t)
+	p, output := startShell(t, `setsid sh -c 'trap "" TERM; echo $$; exec sleep 60' &`)
+	daemon := readID(t, output)
+	p.Wait()
+	p.Close()
+
+	if exists(daemon) {
+		t.Error("it still exists")
 	}
 }
