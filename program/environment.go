@@ -1,7 +1,6 @@
 package program
 
 import (
-	"os"
 	"slices"
 	"strings"
 
@@ -18,20 +17,21 @@ type Credentials struct {
 	Inherit []string
 }
 
-// environment returns the variables that a program starts with. Without credentials, a program gets the read-only form
-// of the Hone token in this process's environment; if there is none, it inherits all variables.
+// environment returns the variables that a program starts with. Without credentials, it gets those that
+// [child.ForPrograms] derives from this process's environment.
 func (c *Credentials) environment() []string {
 	if c == nil {
-		c = (*Credentials)(child.ReadOnly(api.FromEnv(""), nil))
-	}
-	if c == nil {
-		return os.Environ()
+		c = (*Credentials)(child.ForPrograms(api.FromEnv(""), nil))
 	}
 
 	inherited := child.Environment(c.Inherit...)
-	variables := []string{"HONE_SERVER=" + c.Server, "HONE_TOKEN=" + c.Token}
-	if slices.ContainsFunc(inherited, func(v string) bool { return strings.HasPrefix(v, "HONE_TOKEN_FILE=") }) {
-		variables = variables[:1] // HONE_TOKEN would take precedence
+	var variables []string
+	if c.Server != "" {
+		variables = append(variables, "HONE_SERVER="+c.Server)
+	}
+	hasTokenFile := slices.ContainsFunc(inherited, func(v string) bool { return strings.HasPrefix(v, "HONE_TOKEN_FILE=") })
+	if c.Token != "" && !hasTokenFile { // HONE_TOKEN would take precedence
+		variables = append(variables, "HONE_TOKEN="+c.Token)
 	}
 	return append(variables, inherited...) // the last value of a name counts
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/program/child"
 )
 
 // C34: a program sees the read-only token instead of its parent's credentials, except those passed on by name.
@@ -17,12 +18,13 @@ func TestProgramsGetNoCredentialsOfTheirParentC34(t *testing.T) {
 		return &Credentials{Server: "n1", Token: "read-only", Inherit: names}
 	}
 	for want, credentials := range map[string]*Credentials{
-		"ann:pw@n1,parent,file,key,lake,own": nil,
-		"n1,read-only,,,,own":                passing(),
-		"n1,read-only,,,lake,own":            passing("AWS_PROFILE"),
-		"n1,read-only,,key,lake,own":         passing("AWS_*"),
-		"n1,parent,,,,own":                   passing("HONE_TOKEN"),
-		"n1,,file,,,own":                     passing("HONE_TOKEN_FILE"),
+		"ann:pw@n1,parent,file,,,own":     nil,
+		"ann:pw@n1,parent,file,,lake,own": (*Credentials)(child.ForPrograms(&api.Client{}, []string{"AWS_PROFILE"})),
+		"n1,read-only,,,,own":             passing(),
+		"n1,read-only,,,lake,own":         passing("AWS_PROFILE"),
+		"n1,read-only,,key,lake,own":      passing("AWS_*"),
+		"n1,parent,,,,own":                passing("HONE_TOKEN"),
+		"n1,,file,,,own":                  passing("HONE_TOKEN_FILE"),
 	} {
 		cmd := exec.Command("/bin/sh", "-c", `printf %s "$HONE_SERVER,$HONE_TOKEN,$HONE_TOKEN_FILE,$AWS_SECRET_ACCESS_KEY,$AWS_PROFILE,$HF_TOKEN"`)
 		cmd.Env = credentials.environment()

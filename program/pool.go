@@ -44,8 +44,8 @@ type Options struct {
 	// StopWithin, if set, bounds Close. Processes are killed this long after the context that the program was
 	// opened with is done, or after Close is called, whichever is first.
 	StopWithin time.Duration
-	// Credentials replace those in the environment that the program inherits. Default: if that environment has a Hone
-	// token, its read-only form and no AWS_ variables.
+	// Credentials replace those in the environment that the program inherits. Default: the read-only form of that
+	// environment's Hone token, if it has one, and no AWS_ variables.
 	Credentials *Credentials
 	// Logger defaults to one that discards.
 	Logger *slog.Logger

@@ -126,7 +126,7 @@ func Run(ctx context.Context, o Options) (err error) {
 
 	// Gate programs may read from the server's API, through credentials that cannot change anything.
 	p.self = selfClient(p.listener.Addr(), p.secure)
-	o.Programs.Credentials = (*program.Credentials)(child.ReadOnly(p.self, o.PassEnv))
+	o.Programs.Credentials = (*program.Credentials)(child.ForPrograms(p.self, o.PassEnv))
 	o.Programs.Dir = filepath.Join(o.Dir, "programs")
 	o.Programs.Logger = o.Logger
 	allGates, stopGates, err := OpenGates(ctx, o.Gates, o.Programs)

@@ -18,6 +18,7 @@ import (
 // Host is [runner.Host] for a command. While action runs, the command's clients use the project's server.
 func Host(c *cli.Context, action func(*runner.Hosted) error) error {
 	options := runner.Options{Stderr: c.App.ErrWriter, Terminal: cmdutil.Terminal{Command: c}}
+	options.PassEnv = c.StringSlice("pass-env")
 	return runner.Host(c.Context, options, action)
 }
 

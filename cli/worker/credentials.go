@@ -12,13 +12,12 @@ import (
 // PassEnvFlag returns --pass-env.
 func PassEnvFlag() cli.Flag {
 	return flags.Strings("pass-env",
-		"on a secure cluster, pass the variable `NAME`, or all that match a pattern such as 'AWS_*', to programs, which otherwise get a read-only token and no AWS_ variables; repeatable")
+		"pass the variable `NAME`, or all that match a pattern such as 'AWS_*', to programs, which otherwise get no AWS_ variables and at most a read-only token; repeatable")
 }
 
-// ProgramCredentials returns the credentials for the programs of a process that uses client: the read-only form of its
-// token. It returns nil if the client has no Hone token.
+// ProgramCredentials returns the credentials for the programs of a process that uses client.
 func ProgramCredentials(client *api.Client, inherit []string) *program.Credentials {
-	return (*program.Credentials)(child.ReadOnly(client, inherit))
+	return (*program.Credentials)(child.ForPrograms(client, inherit))
 }
 
 // Credentials returns the [ProgramCredentials] of a command that has --pass-env.

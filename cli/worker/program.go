@@ -171,7 +171,7 @@ func openHost(c *cli.Context, dir string, cacheBytes int64, log *slog.Logger) (*
 	}
 
 	client := flags.Client(c)
-	if ProgramCredentials(client, nil) == nil {
+	if ProgramCredentials(client, nil).Token == "" {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: the server needs no token, so anyone who can reach it can run commands on this machine.")
 	}
 	return codefetch.OpenHost(filepath.Join(dir, "code"), owners, client, cacheBytes, log)

@@ -50,3 +50,12 @@ func ReadOnly(client *api.Client, inherit []string) *Credentials {
 
 // Notice is the attribute of the log records about a generator that an interactive command shows to its user.
 const Notice = "notice"
+
+// ForPrograms returns the credentials of the generators and gates of a process that uses a client: the [ReadOnly] form
+// of its token. Without a Hone token, the programs keep the variables by which this process reaches its server.
+func ForPrograms(client *api.Client, inherit []string) *Credentials {
+	if readOnly := ReadOnly(client, inherit); readOnly != nil {
+		return readOnly
+	}
+	return &Credentials{Inherit: append([]string{"HONE_SERVER", "HONE_TOKEN*"}, inherit...)}
+}

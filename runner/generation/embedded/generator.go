@@ -100,7 +100,7 @@ func (w *Worker) open(ctx context.Context, name, command, log string) (*Generato
 		Logger:       slog.New(noticeHandler{w.Logger.Handler(), w}),
 		UnitTimeout:  w.unitTimeout(),
 		StartTimeout: w.startTimeout(),
-		Credentials:  (*program.Credentials)(child.ReadOnly(w.Client, w.PassEnv)),
+		Credentials:  (*program.Credentials)(child.ForPrograms(w.Client, w.PassEnv)),
 		StopWithin:   stopGrace,
 		Processes:    max(1, w.Slots),
 	}}
