@@ -4,18 +4,15 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"path"
 	"path/filepath"
 	"runtime"
 	"slices"
 
 	"hone/dataio/importing/folder"
-	"hone/dataio/realdata"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -39,7 +36,6 @@ var (
 	errAwaited   = errors.New("has not been transferred completely")
 	errAbsent    = errors.New("does not exist")
 	errTooLarge  = fmt.Errorf("exceeds a sample's limit of %s", humanize.Size(loop.MaxSampleBytes))
-	errOrphan    = errors.New("is a further image of an example whose main image is missing")
 )
 
 // screening has the faults of a source's files, by path.
@@ -192,7 +188,7 @@ func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 		return errTooLarge
 	case !info.Mode().IsRegular():
 		return errors.New("is not a regular file")
-	case info.Size() == 0 && folder.IsBinaryFormat(file.Path):
+	case info.Size() == 0 && (folder.IsBinaryFormat(file.Path) || (example.Files == nil && isDocument(file.Path))):
 		return errEmpty
 	}
 
@@ -209,6 +205,8 @@ func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 		return unreadable(err)
 	case len(content) > 0 && len(bytes.TrimRight(content, "\x00")) == 0: // some programs reserve the space first
 		return errOnlyZeros
+	case example.Files != nil && isDocument(file.Path) && len(bytes.TrimSpace(content)) == 0: // it says "no labels"
+		return nil
 	}
 	return check(content)
 }
@@ -259,7 +257,7 @@ func checkOf(example *folder.Example, file folder.File) func(content []byte) err
 	case kind == "json" && !isSample:
 		return checkJSON
 	case kind == "xml" && !isSample:
-		return checkXML
+		return mediafile.CheckXML
 	}
 	return nil
 }
@@ -289,24 +287,6 @@ func checkJSON(content []byte) error {
 	return nil
 }
 
-// checkXML rejects only a document that ends early.
-func checkXML(content []byte) error {
-	if len(content) == 0 {
-		return errEmpty
-	}
-
-	decoder := xml.NewDecoder(bytes.NewReader(bytes.TrimRight(content, "\x00")))
-	decoder.CharsetReader = func(_ string, input io.Reader) (io.Reader, error) { return input, nil }
-	var err error
-	for err == nil {
-		_, err = decoder.Token()
-	}
-	if syntax, ok := errors.AsType[*xml.SyntaxError](err); ok && syntax.Msg == "unexpected EOF" {
-		return errEndsEarly
-	}
-	return nil
-}
-
 // checkStillWhole rejects an image that a program has begun to overwrite since it was screened.
 func (s *Source) checkStillWhole(name string, content []byte) error {
 	if s.keepsFaulty || !imagefile.HasExtension(name) || imagefile.Damage(content) == nil {
@@ -319,58 +299,40 @@ func (s *Source) checkStillWhole(name string, content []byte) error {
 	return fmt.Errorf("%q changed during the import, and now %w: import again", name, err)
 }
 
+func isDocument(file string) bool { return slices.Contains([]string{"json", "xml"}, folder.Type(file)) }
+
+// detachEmptyDocuments takes the empty JSON and XML files out of the examples that have an image, and returns them. Some
+// tools write such a file for an image without objects.
+func (s *Source) detachEmptyDocuments(examples []folder.Example) (detached []string) {
+	for i := range examples {
+		if s.keepsFaulty || mainImages(examples[i:i+1]) == nil {
+			continue
+		}
+		examples[i].Files = slices.DeleteFunc(examples[i].Files, func(file folder.File) bool {
+			if !isDocument(file.Path) || s.awaited[filepath.ToSlash(file.Path)] {
+				return false
+			}
+			info, err := s.files().Stat(file.Path)
+			isEmpty := err == nil && info.Size() == 0
+			if isEmpty {
+				detached = append(detached, file.Path)
+			}
+			return isEmpty
+		})
+	}
+	return detached
+}
+
 // screenUnpaired screens the documents that belong to no example. One whose image is still to come would otherwise keep
 // the labels of all other images from being read.
 func (s *Source) screenUnpaired(paths []string) {
 	for _, file := range paths {
-		isDocument := slices.Contains([]string{"json", "xml"}, folder.Type(file))
-		if s.keepsFaulty || !isDocument {
+		if s.keepsFaulty || !isDocument(file) {
 			continue
 		}
 		fault := s.faultOf(&folder.Example{}, folder.File{Path: file})
 		if fault != nil && !errors.Is(fault, errTooLarge) { // the labels of a whole folder may be large
 			s.screening.faults[file] = fault
-		}
-	}
-}
-
-// imageKind has what the masks of all examples have in common, or their main images.
-type imageKind struct {
-	dir, qualifier string
-	hasMaskSuffix  bool
-}
-
-func kindOf(image string) imageKind {
-	return imageKind{path.Dir(image), path.Ext(folder.Stem(image)), realdata.HasMaskSuffix(image)}
-}
-
-// screenOrphans finds the images, such as masks/a.png or a_mask.png, that are examples only because the main image has
-// not arrived. Most images of their kind accompany another image.
-func (s *Source) screenOrphans(examples []folder.Example) {
-	if s.keepsFaulty {
-		return
-	}
-
-	surplus := map[imageKind]int{} // the number of further images, less that of main images
-	for i, example := range examples {
-		main := mainImages(examples[i : i+1])
-		for _, file := range example.Files {
-			if slices.Contains(main, file.Path) {
-				surplus[kindOf(file.Path)]--
-			} else if imagefile.HasExtension(file.Path) {
-				surplus[kindOf(file.Path)]++
-			}
-		}
-	}
-
-	for i, example := range examples {
-		for _, image := range mainImages(examples[i : i+1]) {
-			if surplus[kindOf(image)] <= 0 || slices.ContainsFunc(example.Files, s.screening.isFaulty) {
-				continue
-			}
-			paths := lists.Map(example.Files, func(f folder.File) string { return f.Path })
-			s.screening.faults[image] = errOrphan
-			s.screening.companions[image] = lists.Filter(paths, func(file string) bool { return file != image })
 		}
 	}
 }

@@ -1,6 +1,11 @@
 package importing
 
 import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"image"
+	"image/gif"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,7 +31,6 @@ func TestAnExampleWithAFaultyFileIsLeftOutAndNamed(t *testing.T) {
 		"an error page":     {tree{"x.jpg": "<html>"}, "x.jpg, which is not an image"},
 		"a truncated mask":  {tree{"x.png": photo(), "x.seg.png": half}, "x.seg.png, which is truncated"},
 		"half a sidecar":    {tree{"x.png": photo(), "x.json": `{"light":`}, "x.json, which is truncated"},
-		"an empty sidecar":  {tree{"x.png": photo(), "x.json": ""}, "x.json, which is empty"},
 		"a broken sidecar":  {tree{"x.png": photo(), "x.json": `{"light"}`}, "x.json, which has invalid JSON"},
 		"half of the boxes": {tree{"x.png": photo(), "x.boxes.json": `[{"class"`}, "x.boxes.json, which is truncated"},
 		"half an XML file":  {tree{"x.png": photo(), "x.xml": voc("nut")[:40]}, "x.xml, which is truncated"},
@@ -61,16 +65,49 @@ func TestAnExampleWithAFaultyFileIsLeftOutAndNamed(t *testing.T) {
 	}
 }
 
-func TestAMaskWithoutItsImageIsNoExample(t *testing.T) {
-	for _, patterns := range [][2]string{{"images/*.png", "masks/*.png"}, {"*.png", "*_mask.png"}, {"*.png", "*.seg.png"}} {
+func TestAWholeImageIsAnExampleWithoutItsUsualCompanion(t *testing.T) {
+	for _, patterns := range [][2]string{{"images/*.png", "masks/*.png"}, {"*.png", "*_mask.png"}, {"*.png", "*.ir.png"}} {
 		image := func(name string) string { return strings.Replace(patterns[0], "*", name, 1) }
 		mask := func(name string) string { return strings.Replace(patterns[1], "*", name, 1) }
 		files := []string{image("a"), mask("a"), image("b"), mask("b"), mask("x")}
 
 		lines, i, err := surveyed(t, photos(strings.Join(files, " ")), "", Options{})
 
-		if err != nil || len(lines) != 2 || !slices.Equal(i.source.LeftOut, []string{mask("x")}) {
+		if err != nil || len(lines) != 3 || len(i.source.LeftOut) != 0 {
 			t.Errorf("%s: got %q, %v", patterns, lines, err)
+		}
+	}
+}
+
+func TestAnImageThatPillowReadsIsImported(t *testing.T) {
+	const lastChunkBytes = 12
+	var animation bytes.Buffer
+	if err := gif.Encode(&animation, image.NewGray(image.Rect(0, 0, 8, 8)), nil); err != nil {
+		t.Fatal(err)
+	}
+	withoutTrailer := strings.TrimSuffix(animation.String(), ";")
+
+	// The header has the height in its bytes 20 to 23, and its checksum in 29 to 32.
+	surplusRow := []byte(photo())
+	binary.BigEndian.PutUint32(surplusRow[20:], binary.BigEndian.Uint32(surplusRow[20:])-1)
+	binary.BigEndian.PutUint32(surplusRow[29:], crc32.ChecksumIEEE(surplusRow[12:29]))
+
+	for name, c := range map[string]struct {
+		files    tree
+		examples int
+	}{
+		"a PNG without IEND":         {tree{"x.png": photo()[:len(photo())-lastChunkBytes]}, 2},
+		"a PNG with a surplus row":   {tree{"x.png": string(surplusRow)}, 2},
+		"a GIF without a trailer":    {tree{"x.gif": withoutTrailer}, 2},
+		"a GIF that is cut short":    {tree{"x.gif": withoutTrailer[:len(withoutTrailer)-2]}, 1},
+		"beside an empty JSON file":  {tree{"x.png": photo(), "x.json": ""}, 2},
+		"beside an empty XML file":   {tree{"x.png": photo(), "x.xml": ""}, 2},
+		"in the folder of a website": {tree{"site.com.download/x.png": photo()}, 2},
+		"in a folder of Safari":      {tree{"x.png.download/x.png": photo()}, 1},
+	} {
+		c.files["whole.png"] = photo()
+		if lines, _, err := surveyed(t, c.files, "", Options{}); err != nil || len(lines) != c.examples {
+			t.Errorf("%s: got %d examples, %v", name, len(lines), err)
 		}
 	}
 }

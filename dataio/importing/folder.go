@@ -124,11 +124,11 @@ func (s *Source) openFiles(ctx context.Context, set *realdata.Set, paths []strin
 	}
 
 	contents.Examples = attachMasks(contents.Examples)
+	emptyDocuments := s.detachEmptyDocuments(contents.Examples)
 	if err := s.screen(ctx, contents.Examples); err != nil {
 		return err
 	}
-	s.screenOrphans(contents.Examples)
-	s.screenUnpaired(contents.LeftOut)
+	s.screenUnpaired(append(emptyDocuments, contents.LeftOut...))
 	set.Omit(s.screening.leftOut())
 
 	isPhotograph := lists.Set(set.Images)

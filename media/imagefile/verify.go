@@ -62,6 +62,15 @@ func Verify(content []byte) error {
 		return ErrUnknownFormat
 	}
 
+	err := checkDecodable(content)
+	if err != nil && hasAllPixels(content) {
+		return nil
+	}
+	return err
+}
+
+// checkDecodable is [Verify] for the formats that [Decode] reads.
+func checkDecodable(content []byte) error {
 	if err := Damage(content); err != nil {
 		return err
 	}

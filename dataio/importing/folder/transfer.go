@@ -49,8 +49,8 @@ var (
 	hexSuffix = regexp.MustCompile(`^\d*[a-fA-F][[:xdigit:]]*$`)
 	// anonymousTransfer matches a temporary name of Pure-FTPd, which lacks the final one.
 	anonymousTransfer = regexp.MustCompile(`^\.pureftpd-(upload|rename)\.`)
-	// transferFolder matches a path within a temporary folder of Safari.
-	transferFolder = regexp.MustCompile(`\.\w+\.download/`)
+	// transferFolder matches the path of what may be a temporary folder of Safari. Its group is the final name.
+	transferFolder = regexp.MustCompile(`^(?:.*/)?([^/]+\.\w+)\.download/`)
 	// randomPart matches what Firefox inserts before the extension, beside an empty file of the final name.
 	randomPart = regexp.MustCompile(`\.[a-z]*[A-Z\d_-][\w-]*(\.\w+)$`)
 )
@@ -113,7 +113,8 @@ func (n neighbours) isFinal(name string) bool {
 // targetOf reports whether a file is temporary, and returns the path that it is to get, if its name shows that.
 func (n neighbours) targetOf(file string) (target string, isTemporary bool) {
 	dir, base := path.Split(file)
-	if transferFolder.MatchString(file) {
+	// Safari's folder has a file of the final name, unlike a user's folder such as site.com.download.
+	if match := transferFolder.FindStringSubmatch(file); match != nil && (n.exists[match[0]+match[1]] || IsBinaryFormat(match[1])) {
 		return "", true
 	}
 	for _, pattern := range transferNames {
