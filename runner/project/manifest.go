@@ -33,8 +33,11 @@ type selector struct {
 	root string // the resolved folder of the project
 	// declared has the files of the key inputs, and listed those that an entry names without their folder.
 	// spelled has those whose own path is an entry, without a pattern.
-	declared, listed, spelled          pathSet
-	installed, explicit, ignored       pathSet
+	declared, listed, spelled    pathSet
+	installed, explicit, ignored pathSet
+	// namedPaths has the paths that the generator's text has, and namedWords its words that may be a file's name.
+	namedPaths                         pathSet
+	namedWords                         map[string]bool
 	tests, imported, secrets, trainers *originals
 	reach                              *reach
 	isToolState, isOfCalls             func(name string) bool
@@ -74,6 +77,7 @@ func (in *GeneratorInputs) Select(ctx context.Context) (*Selection, error) {
 		return nil, err
 	}
 	s.explicit = in.explicitPaths(s.ignored)
+	s.findOutrightNames()
 	skipped := skippedEntries(names)
 	if err := s.findOriginals(ctx, slices.Concat(names, skipped)); err != nil {
 		return nil, err
@@ -192,6 +196,8 @@ func (s *selector) decideForInput(name string) decision {
 		return decision{reason: asDeclared}
 	case !filepath.IsLocal(name), s.ignored.covers(name):
 		return decision{reason: asOwnCopy, isCompared: true}
+	case isTableOrDocument(name) && !s.installed[name] && !s.isNamedOutright(name):
+		return decision{reason: asUnnamedTable, isNeeded: s.reach.words.canSpell(name)}
 	case s.ofGenerator.covers(name):
 		return decision{reason: asNamed}
 	case s.installed[name]:

@@ -40,6 +40,7 @@ var (
 	asImported         = &reason{text: "imported as test data", remedy: listUnderInputs}
 	asCopyOfTests      = &reason{text: "copies of test data", remedy: listUnderInputs}
 	asOutput           = &reason{text: "written during a run", remedy: listUnderInputs}
+	asUnnamedTable     = &reason{text: "tables and documents that the generator does not name", remedy: listUnderInputs}
 	asOwnCopy          = &reason{text: "ignored by Git or outside the project, so each worker needs a copy"}
 	asTrainers         = &reason{text: "used only by the trainer or a gate"}
 	asDocument         = &reason{text: "Hone's documents"}
@@ -58,7 +59,7 @@ var (
 		[]*reason{asDeclared, asNamed, asInstalled, asReachable, asIncidental},
 		withholdingReasons,
 		[]*reason{asOwnCopy, asTrainers, asDocument, asIgnored, asIgnoredByGit, asOutside},
-		[]*reason{asUnnamedData, asUnsearched, asToolState, asScratch})
+		[]*reason{asUnnamedTable, asUnnamedData, asUnsearched, asToolState, asScratch})
 )
 
 // decision is what happens to one file.

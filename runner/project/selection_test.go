@@ -146,13 +146,13 @@ func TestTheListingGivesAReasonForEveryFile(t *testing.T) {
 	_, got, _ := strings.Cut(readSelection(t).Describe(), "\n")
 
 	const want = `   named by the generator: art/wood.png, render.py
-   in the project, and not under ignore: plan.md
 These would stay on this machine:
    credentials: .env
    test data: exam/
    used only by the trainer or a gate: fit.py
    Hone's documents: campaign.yaml, hone.yaml, space.yaml
    listed under ignore: drafts/
+   tables and documents that the generator does not name: plan.md
    logs, READMEs and the files of tools: .hone/`
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -252,5 +252,26 @@ func TestOnlyTheFormatFilesAsksWorkersForTheFilesOfACall(t *testing.T) {
 	}
 	if problem := files.FirstEdit(other) + code.NewWatch(files, ".").Difference(); problem != "" {
 		t.Errorf("the request ends a begun experiment, or excludes a worker: %s", problem)
+	}
+}
+
+func TestTablesAndDocumentsAreSentOnlyIfTheyAreNamedC44(t *testing.T) {
+	isSent := map[string]bool{
+		"patients.csv": false, "data/visits.xlsx": false, "consent.pdf": false, "export.json": false, "cohort.csv.gz": false,
+		"prompts/de.csv": true, "art/sizes.csv": true, "words.txt": true, "listed.tsv": true, "scene.json": true,
+	}
+	enterArtProject(t, map[string]string{
+		"render.py":   "import csv\ndata = glob('prompts/*.csv')\nopen(here / 'words.txt')\n",
+		"hone.yaml":   "inputs: [listed.tsv]\n",
+		"export.json": `[{"name": "Ann"}]`,
+	})
+	for name := range isSent {
+		foldertest.AppendTo(t, name, "\nof "+name)
+	}
+
+	s := readSelection(t)
+
+	for name, want := range isSent {
+		checkSent(t, s, name, want)
 	}
 }
