@@ -287,7 +287,8 @@ func (o *scriptOutput) membersOf(dir string, row int, seed uint64, values map[st
 		return nil, err
 	}
 
-	names := lists.Map(timestamps.Remove(paths, time.Now()), func(path string) string { return memberName(path, seed) })
+	timeless := timestamps.Remove(paths, time.Now())
+	names := lists.Map(timeless, func(path string) string { return memberName(path, seed) })
 
 	// The files that the command maps, and the colour image, get the standard names by which gates and exports find them.
 	for _, kind := range lists.SortedKeys(patterns) {
@@ -326,9 +327,34 @@ func (o *scriptOutput) membersOf(dir string, row int, seed uint64, values map[st
 		files[image] = fmt.Sprint(row, ".image") // each member needs a path of its own
 		err = linkOrCopy(filepath.Join(dir, files[standardName]), filepath.Join(dir, files[image]))
 	}
+	if err == nil {
+		err = correctReferences(dir, row, files, timestamps.Replacer(paths, timeless))
+	}
 	addLabels(files, texts)
 	addLabels(files, o.singleObjects(search, names))
 	return files, err
+}
+
+// correctReferences replaces each JSON file that names a renamed file by a corrected copy. renaming may be nil. The
+// labels are still read from the originals.
+func correctReferences(dir string, row int, files map[string]string, renaming *strings.Replacer) error {
+	for name, path := range files {
+		if renaming == nil || filepath.Ext(name) != ".json" {
+			continue
+		}
+		content, err := os.ReadFile(filepath.Join(dir, path))
+		if err != nil {
+			return err
+		}
+
+		if corrected := renaming.Replace(string(content)); corrected != string(content) {
+			files[name] = fmt.Sprint(row, ".corrected.", name)
+			if err := os.WriteFile(filepath.Join(dir, files[name]), []byte(corrected), 0o600); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // hasRoomForCopy reports whether a sample stays within its limits if it has one of its files twice.

@@ -52,6 +52,10 @@ func TestScriptMakesSamplesOfItsFiles(t *testing.T) {
 			`cd {dir}; mkdir Extra; : > Shot_00{seed}.PNG; : > mask.png; : > {seed}.json; : > 'Extra/My Notes.txt'; : > .DS_Store`,
 			slices.Repeat([]string{"extra_my_notes.txt=;file.json=;image.png=;mask.png=;"}, 2),
 		},
+		"a JSON file names a file as the sample has it": {
+			`cd {dir}; scan=lidar_$(date +%Y%m%d_%H%M%S).bin; : > $scan; printf '["%s"]' $scan > meta.json`,
+			slices.Repeat([]string{`lidar.bin=;meta.json=["lidar.bin"];`}, 2),
+		},
 		"two images keep their names": {
 			`: > {dir}/left.png; : > {dir}/right.png`,
 			slices.Repeat([]string{"left.png=;right.png=;"}, 2),

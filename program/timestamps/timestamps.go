@@ -3,6 +3,7 @@
 package timestamps
 
 import (
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -46,4 +47,18 @@ func Remove(paths []string, now time.Time) []string {
 		return paths
 	}
 	return stripped
+}
+
+// Replacer replaces the names of the files that [Remove] has renamed, or is nil if there are none.
+func Replacer(paths, renamed []string) *strings.Replacer {
+	var pairs []string
+	for i, path := range paths {
+		if before, after := filepath.Base(path), filepath.Base(renamed[i]); before != after {
+			pairs = append(pairs, before, after)
+		}
+	}
+	if pairs == nil {
+		return nil
+	}
+	return strings.NewReplacer(pairs...)
 }
