@@ -111,7 +111,11 @@ func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	}
 	if g.script != nil {
 		g.script.log = g.pool.o.Logger
-		g.script.project, err = isolation.Open(folder.Dir, g.pool.scratch.dir, command, g.script.notify)
+		open := isolation.Open
+		if isolation.TrialOf(ctx) != nil {
+			open = isolation.OpenForTrials
+		}
+		g.script.project, err = open(folder.Dir, g.pool.scratch.dir, command, g.script.notify)
 	}
 	if g.script != nil && err == nil && !isCold {
 		g.script.starter, err = warm.Open(g.pool.scratch.dir, command, g.script.project, g.script.log)

@@ -247,16 +247,22 @@ func (p *Project) prepareView(a *attempt) (command string, err error) {
 		return "", err
 	}
 
+	if err := p.checkNamed(a.method); err != nil {
+		return "", p.stopAt(err)
+	}
+
 	workDir := p.root
+	script := a.Script
 	if a.method.copy {
 		a.base = filepath.Join(a.viewDir(), "copy")
 		workDir = a.base + p.root
+		script = p.redirect(script, a.base)
 		if err := p.prepareCopy(a); err != nil {
 			return "", err
 		}
 	}
 
-	command = "/bin/sh -ec " + placeholder.Quote("cd "+placeholder.Quote(workDir)+"; "+a.Script)
+	command = "/bin/sh -ec " + placeholder.Quote("cd "+placeholder.Quote(workDir)+"; "+script)
 	if a.method.overlay {
 		command = a.overlay.wrap(workDir, a.Script)
 		if err := a.overlay.prepare(a.layout); err != nil {

@@ -75,7 +75,7 @@ func (p *Project) planCopy(a *attempt) (*copyPlan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("back up the project: %w", err)
 	}
-	p.noteLimitsOfCopy(plan, linked, a)
+	p.noteLimitsOfCopy(plan, linked)
 	p.plan = plan
 	return plan, nil
 }
@@ -135,13 +135,10 @@ func (plan *copyPlan) isLinked(path string, stamp filetree.Stamp) bool {
 }
 
 // noteLimitsOfCopy tells the user where a copy protects nothing, or differs from the project.
-func (p *Project) noteLimitsOfCopy(plan *copyPlan, linked []string, a *attempt) {
+func (p *Project) noteLimitsOfCopy(plan *copyPlan, linked []string) {
 	tooLarge := lists.Filter(linked, func(path string) bool { return !plan.backup.Has(path) })
 	tooLarge = append(tooLarge, lists.SortedKeys(plan.linkedFolders)...)
 	p.noteUnprotected("they are too large to copy", tooLarge...)
-	if !a.method.overlay {
-		p.noteUnprotected("the command names them by absolute paths, and no overlay mount is available", p.absolute...)
-	}
 
 	p.noteSymbolicLinks("they have too many files", lists.SortedKeys(plan.linkedFolders)...)
 	isVisible := func(dir string) bool { return !strings.HasPrefix(filepath.Base(dir), ".") }

@@ -4,6 +4,7 @@
 //
 //   - project.go, turn.go: what calls share, and their exclusive access to it
 //   - survey.go: the paths that are isolated, and those that are not
+//   - named.go: the paths that the command names
 //   - call.go, review.go: the attempts of a call, and whether one counts
 //   - trial.go: calls that are observed, and publish nothing
 //   - view.go, placed.go: what a view has, and what a call has done with it

@@ -87,6 +87,16 @@ type Project struct {
 // Open surveys the project in dir and the folders that a command names, and chooses the method. The caller deletes
 // scratch after the last call. notify shows a warning to the user, once for each topic.
 func Open(dir, scratch, command string, notify func(topic, warning string)) (*Project, error) {
+	return open(dir, scratch, command, notify, false /* isForTrials */)
+}
+
+// OpenForTrials is like [Open] for a command that nobody has prepared for Hone. It also protects the paths that the
+// command's scripts name.
+func OpenForTrials(dir, scratch, command string, notify func(topic, warning string)) (*Project, error) {
+	return open(dir, scratch, command, notify, true /* isForTrials */)
+}
+
+func open(dir, scratch, command string, notify func(topic, warning string), isForTrials bool) (*Project, error) {
 	root, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
@@ -126,8 +136,14 @@ func Open(dir, scratch, command string, notify func(topic, warning string)) (*Pr
 		return nil, fmt.Errorf("%s is %q: set it to copy or off, or unset it", Variable, choice)
 	}
 
+	p.named = namedPaths(p.root, command, "" /* script */)
+	if isForTrials {
+		p.named = append(p.named, namedByScripts(p.root, command)...)
+		p.runsPython = pythonWord.MatchString(command)
+	}
+
 	p.readRecord()
-	unprotected := p.survey(command)
+	unprotected := p.survey()
 	if choice == "off" || p.root == "/" { // a service that starts in / has no project
 		return p, nil
 	}

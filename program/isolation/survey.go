@@ -4,15 +4,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"hone/internal/datadir"
 	"hone/internal/filetree"
-	"hone/internal/lists"
 	"hone/internal/rescue"
 )
 
@@ -27,10 +24,14 @@ const (
 type scope struct {
 	// roots are folders, of which none lies within another.
 	roots []string
-	// linkedFiles are the targets of links whose folders cannot be roots.
+	// linkedFiles are the named files, and the targets of links, whose folders are no roots.
 	linkedFiles []string
-	// absolute has the roots that the command names by absolute paths, and caches the folders with a CACHEDIR.TAG.
-	absolute, caches []string
+	// named has the paths that the command names and, for a trial, its scripts.
+	named []namedPath
+	// runsPython is set if the command seems to, in a trial. Its caller then stops writes outside the view.
+	runsPython bool
+	// caches are the folders with a CACHEDIR.TAG.
+	caches []string
 	// hasOtherOwners is set if the user may change a path that an overlay in a user namespace cannot copy.
 	hasOtherOwners bool
 }
@@ -46,7 +47,7 @@ type surveyor struct {
 }
 
 // survey sets the scope and the shared paths. It returns the paths that no view can protect, by reason.
-func (p *Project) survey(command string) (unprotected map[string][]string) {
+func (p *Project) survey() (unprotected map[string][]string) {
 	p.roots = []string{p.root}
 	p.shared = pathSet{p.scratch: true, filepath.Join(p.root, ".hone"): true}
 	if p.root == "/" {
@@ -60,9 +61,8 @@ func (p *Project) survey(command string) (unprotected map[string][]string) {
 		otherOwners: pathSet{},
 		unprotected: map[string][]string{},
 	}
-	named, absolute := namedFolders(p.root, command)
-	for _, dir := range named {
-		s.addRoot(dir)
+	for _, n := range p.named {
+		s.addNamed(n.path)
 	}
 
 	for surveyed := 0; len(s.queue) > 0 && surveyed < maxSurveyed; s.queue = s.queue[1:] {
@@ -70,7 +70,6 @@ func (p *Project) survey(command string) (unprotected map[string][]string) {
 	}
 	p.roots = outermost(s.isRoot)
 	p.linkedFiles = slices.DeleteFunc(p.linkedFiles, p.isInRoots)
-	p.absolute = lists.Filter(absolute, p.isInRoots)
 	s.unprotected["they have too many files to search for links, and any link there may lead to other folders"] = s.queue
 	return s.unprotected
 }
@@ -123,6 +122,22 @@ func (s *surveyor) checkOwner(path string) {
 	}
 }
 
+// addNamed protects a named file or folder. A small file is copied for each call, which spares the rest of its folder.
+func (s *surveyor) addNamed(path string) {
+	const maxSmallBytes = 16 << 20
+	switch {
+	case filetree.IsDir(path):
+		s.addRoot(path)
+	case covers(s.isRoot, path), slices.Contains(s.linkedFiles, path):
+	case filetree.StampAt(path).Size <= maxSmallBytes && len(s.linkedFiles) < maxRoots:
+		s.linkedFiles = append(s.linkedFiles, path)
+	case systemPath.MatchString(filepath.Dir(path)):
+		s.leaveOut(path, "they lie in a folder that other programs use, and are too large or too many to copy")
+	default:
+		s.follow(path)
+	}
+}
+
 // follow protects the target of a link.
 func (s *surveyor) follow(link string) {
 	info, err := os.Stat(link)
@@ -164,39 +179,6 @@ func (s *surveyor) leaveOut(path, reason string) {
 
 func isLock(path string) bool {
 	return filepath.Ext(path) == ".lock" && filetree.StampAt(path).Size == 0
-}
-
-// outsidePath matches a path that leads out of the project, up to any wildcard or placeholder. In quotes it may have spaces.
-var outsidePath = regexp.MustCompile(`["']((?:\.\.|~)?/[^"'*?{$\n]+)|(?:^|[\s=])((?:\.\.|~)?/[^\s"'*?{$;&|()<>]+)`)
-
-// namedFolders returns the folders outside the project that a command names, or whose scripts it names, if they have
-// files to protect. Of ../tool/out, that is ../tool. absolute has those that it names by absolute paths.
-func namedFolders(project, command string) (folders, absolute []string) {
-	for _, match := range outsidePath.FindAllStringSubmatch(command, -1) {
-		path := match[1] + match[2]
-		isAbsolute := path[0] != '.'
-		switch {
-		case path[0] == '~':
-			path = os.Getenv("HOME") + path[1:]
-		case path[0] == '.':
-			path = filepath.Join(project, path)
-			for !filetree.IsWithin(project, filepath.Dir(path)) {
-				path = filepath.Dir(path)
-			}
-		}
-		if strings.HasSuffix(path, ".py") || strings.HasSuffix(path, ".sh") {
-			path = filepath.Dir(path)
-		}
-
-		isTopLevel := filepath.Dir(filepath.Clean(path)) == "/" // such as /tmp, which other processes use too
-		if !isTopLevel && filetree.IsDir(path) && len(filetree.Entries(path)) > 0 {
-			folders = append(folders, resolve(path))
-			if isAbsolute {
-				absolute = append(absolute, resolve(path))
-			}
-		}
-	}
-	return folders, absolute
 }
 
 // isToolFolder reports whether a folder belongs to Git or to Hone, and so has neither a generator's inputs nor its output.

@@ -14,6 +14,6 @@
 //
 // Calls go through package program, as those of a run do, but publish no file. If none delivers a file, there is no
 // draft. If the files give no sample, the draft has a failure. Any other problem becomes a warning, since the user can
-// correct a draft. The probe stops Python before it writes outside its private view; other programs have only the
-// protection of package isolation.
+// correct a draft. The probe stops Python before it writes outside its private view; for other programs, package
+// isolation protects the paths that the command and its scripts name.
 package projectdraft

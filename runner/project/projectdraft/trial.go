@@ -149,6 +149,19 @@ func (d *drafter) call(ctx context.Context, line string, r request, t *trial) er
 		}
 	}
 
+	ctx = isolation.WithTrial(ctx, &isolation.Trial{
+		Inspect: func(dir string, written []string, exit isolation.Exit) {
+			t.Exit = exit
+			t.dir = dir
+			t.written = written
+			t.delivered = lists.SortedKeys(rescue.Below(dir))
+			t.amount = amountOf(dir, t.delivered)
+			if r.explores && !exit.HasFailed {
+				t.labels = d.guessLabels(dir, t.delivered)
+			}
+		},
+		OnHarm: func(err error) { d.harm = err },
+	})
 	generator, err := program.OpenGenerator(ctx, program.Options{
 		Name:        "draft",
 		Command:     line,
@@ -174,19 +187,6 @@ func (d *drafter) call(ctx context.Context, line string, r request, t *trial) er
 			return nil
 		},
 	}
-	ctx = isolation.WithTrial(ctx, &isolation.Trial{
-		Inspect: func(dir string, written []string, exit isolation.Exit) {
-			t.Exit = exit
-			t.dir = dir
-			t.written = written
-			t.delivered = lists.SortedKeys(rescue.Below(dir))
-			t.amount = amountOf(dir, t.delivered)
-			if r.explores && !exit.HasFailed {
-				t.labels = d.guessLabels(dir, t.delivered)
-			}
-		},
-		OnHarm: func(err error) { d.harm = err },
-	})
 	return generator.Make(ctx, unit, func(_ uint64, members []loop.Member) error {
 		t.samples = append(t.samples, lists.Map(members, func(m loop.Member) loop.Member {
 			m.Bytes = slices.Clone(m.Bytes)
