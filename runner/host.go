@@ -54,6 +54,8 @@ type hostRun struct{ *session }
 type Hosted struct {
 	// Campaign has the defaults of the request.
 	Campaign *loop.Campaign
+	// UnitSize is the campaign's key unit_size, or 0 if it omits the key.
+	UnitSize int
 	// Generator is the name under which workers offer its generator. That name changes with each edit of the project, so
 	// no campaign mixes or reuses the samples of other sources.
 	Generator string
@@ -97,7 +99,7 @@ func Host(ctx context.Context, options Options, action func(*Hosted) error) erro
 		}
 
 		generator := cmp.Or(r.campaigns.PinnedGenerator, r.BaseCampaign.Generator)
-		hosted := &Hosted{Campaign: &r.BaseCampaign, Generator: generator}
+		hosted := &Hosted{Campaign: &r.BaseCampaign, UnitSize: r.StatedUnitSize(), Generator: generator}
 		latest, _ := LatestExperiment(ctx, r.client)
 		if err := hosted.readNumbering(ctx, r.client, latest); err != nil {
 			return err

@@ -249,3 +249,10 @@ func (d *document) readUsagePrices(n *node) *loop.UsagePrices {
 	}
 	return &prices
 }
+
+// LimitsUnitSize reports whether a campaign's document has the key unit_size. Its value is then a limit, even if it
+// equals the default.
+func LimitsUnitSize(doc []byte) bool {
+	root, err := parse(doc)
+	return err == nil && root != nil && child(root, "unit_size") != nil
+}

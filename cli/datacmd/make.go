@@ -17,6 +17,7 @@ import (
 	"hone/cli/flags"
 	"hone/cli/runcmd"
 	"hone/cli/tableinput"
+	"hone/cli/worker"
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/loop"
@@ -146,12 +147,13 @@ Examples:
 			flags.OptionalString("draws", "the draws of numeric factors: `joint`, or separate as in version 0.2", "joint"),
 			flags.OptionalString("name", "`NAME` of the campaign and its dataset", "derived from the request"),
 			flags.OptionalString("block", "give `N` consecutive samples one scenario, for a command with {count}; or auto", "1"),
-			flags.OptionalInt("unit-size", "generate `N` samples per unit of work", "50"),
+			flags.OptionalInt("unit-size", "generate at most `N` samples per unit of work", "50, or more if the command starts slowly"),
 			flags.OptionalFloat("price-per-hour",
 				"the hourly price `X` of one slot, or of each of its GPUs, for the cost estimate", "the budget's price, if any"),
 			flags.OptionalString("priority", "the scheduling priority: `low`, normal or high", "normal"),
 			flags.String("deadline", "`WHEN` the campaign must finish: "+campaigncmd.DeadlineUsage),
 			campaigncmd.ForceFlag(),
+			worker.PassEnvFlag(),
 			&cli.BoolFlag{
 				Name:    "yes",
 				Aliases: []string{"y"},
@@ -170,7 +172,7 @@ Examples:
 			// Host runs the project's server and worker for as long as the function runs.
 			return runcmd.Host(c, func(hosted *runner.Hosted) error {
 				m.hosted = *hosted
-				if err := applyProject(c, hosted.Campaign, hosted.Generator); err != nil {
+				if err := applyProject(c, hosted); err != nil {
 					return err
 				}
 				return m.execute(c)

@@ -64,9 +64,10 @@ func putSpaceFile(c *cli.Context, base *loop.Campaign) error {
 	return c.Set("space", name)
 }
 
-// applyProject sets the flags that the user has omitted from the project's campaign. generator is the name under which
-// the project's worker offers its generator.
-func applyProject(c *cli.Context, base *loop.Campaign, generator string) error {
+// applyProject sets the flags that the user has omitted from the project's campaign.
+func applyProject(c *cli.Context, hosted *runner.Hosted) error {
+	base := hosted.Campaign
+
 	// --generator may be omitted, or name the project's generator with or without its version.
 	if !slices.Contains([]string{"", base.Generator, base.PinnedGenerator()}, c.String("generator")) {
 		return usage.Errorf(
@@ -86,6 +87,10 @@ func applyProject(c *cli.Context, base *loop.Campaign, generator string) error {
 		return err
 	}
 
+	if hosted.UnitSize > 0 {
+		defaults["unit-size"] = fmt.Sprint(hosted.UnitSize)
+	}
+
 	if namesSpaceFile(c) {
 		delete(defaults, "seed") // the samples are to differ from the run's
 		err = putSpaceFile(c, base)
@@ -97,7 +102,7 @@ func applyProject(c *cli.Context, base *loop.Campaign, generator string) error {
 	if err := setDefaults(c, defaults, base.Settings); err != nil {
 		return err
 	}
-	return c.Set("generator", generator)
+	return c.Set("generator", hosted.Generator)
 }
 
 // setDefaults sets the flags and the generator's settings that the command line omits.
@@ -147,7 +152,6 @@ func projectFlags(c *cli.Context, base *loop.Campaign) (map[string]string, error
 		"block":            request.BlockText(base.Block),
 		"gates":            string(gateList),
 		"false-rejections": fmt.Sprint(base.FalseRejections),
-		"unit-size":        fmt.Sprint(base.UnitSize),
 	}
 	if base.SearchSamples > 0 {
 		flags["search"] = fmt.Sprint(max(base.SearchSamples, request.MinSearch))

@@ -67,17 +67,26 @@ func (l *Leader) pauseIfTooLarge(s *state.State, campaign, problem string) bool 
 	return l.pauseIfMarked(campaign, problem, pauseMarker{sample.TooLarge, "make the samples smaller, or split them"})
 }
 
+// minUnreadableUnits is how many units must have unreadable files for a campaign to be paused. The first unit may be a
+// single sample, whose failed render has left a dump in place of its image.
+const minUnreadableUnits = 3
+
 // pauseIfUnreadable marks a campaign without samples for [Leader.PauseCommands] if a gate cannot read their kind of file.
 func (l *Leader) pauseIfUnreadable(s *state.State, d *Delivery) {
 	info := l.campaignInfos[d.Unit.Campaign]
 	if info == nil || s.AnyAccepted(d.Unit.Campaign) {
 		return
 	}
-	for _, v := range d.Judged.Verdicts {
-		if strings.Contains(v.Reason, mediafile.CannotRead) || strings.Contains(v.Reason, imagefile.ErrVariant.Error()) {
-			info.pauseReason = fmt.Sprintf("gate %s: %s; change the gates or the files, then resume the campaign", v.Gate, v.Reason)
-			return
-		}
+	v, isUnreadable := lists.First(d.Judged.Verdicts, func(v loop.Verdict) bool {
+		return strings.Contains(v.Reason, mediafile.CannotRead) || strings.Contains(v.Reason, imagefile.ErrVariant.Error())
+	})
+	if !isUnreadable {
+		return
+	}
+
+	info.unreadableUnits++
+	if info.unreadableUnits >= minUnreadableUnits {
+		info.pauseReason = fmt.Sprintf("gate %s: %s; change the gates or the files, then resume the campaign", v.Gate, v.Reason)
 	}
 }
 

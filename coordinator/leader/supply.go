@@ -10,6 +10,7 @@ import (
 	"hone/internal/fault"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/spec"
 )
 
 // This file supplies the schedule with work. The state says which indices of each component are reserved and still
@@ -21,6 +22,8 @@ import (
 // campaignInfo is the leader's soft state for a campaign.
 type campaignInfo struct {
 	campaign *loop.Campaign
+	// hasAdaptiveUnits is set if the campaign leaves the size of its units to the schedule.
+	hasAdaptiveUnits bool
 	// rounds is the number of rounds seen so far.
 	rounds int
 	// open are those with an index that is neither committed nor abandoned, ascending.
@@ -43,9 +46,16 @@ type campaignInfo struct {
 	// pauseReason is the reason to pause it because of an error that no retry fixes, or "".
 	pauseReason string
 	progress    progress
+	// unreadableUnits counts the units with a file that a gate cannot read, before any sample was accepted.
+	unreadableUnits int
 	// sticky caches the sticky factors, whose levels many consecutive samples share, of the space of round stickyRound.
 	sticky      []int
 	stickyRound int
+}
+
+func newCampaignInfo(c *state.Campaign) *campaignInfo {
+	isDefault := c.Campaign.UnitSize == loop.DefaultUnitSize && !spec.LimitsUnitSize([]byte(c.Document))
+	return &campaignInfo{campaign: c.Campaign, hasAdaptiveUnits: isDefault}
 }
 
 // place is the leader's soft state for a component whose indices it leases.
@@ -66,7 +76,7 @@ type place struct {
 func (l *Leader) Begin(s *state.State, now time.Time) {
 	l.inheritUntil = now.Add(l.options.ReconnectWindow)
 	for _, c := range s.Campaigns() {
-		l.campaignInfos[c.Campaign.Name] = &campaignInfo{campaign: c.Campaign}
+		l.campaignInfos[c.Campaign.Name] = newCampaignInfo(&c)
 		const inherit = true
 		l.scan(s, c.Campaign.Name, inherit, now)
 	}
@@ -83,7 +93,7 @@ func (l *Leader) Rescan(s *state.State, name string, reopened bool, now time.Tim
 		if !ok {
 			return
 		}
-		info = &campaignInfo{campaign: c.Campaign}
+		info = newCampaignInfo(&c)
 		l.campaignInfos[name] = info
 	}
 
@@ -181,11 +191,11 @@ func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint6
 		terms.Deadline = time.UnixMicro(deadline)
 	}
 
-	if spec, ok := s.CampaignSpec(info.campaign.Name); ok {
+	if current, ok := s.CampaignSpec(info.campaign.Name); ok {
 		// Future work is the evaluation samples of the rounds to come, and the training samples not yet in a round.
-		terms.Future = uint64(max(0, spec.Rounds-info.rounds)) * spec.Evaluation.Samples()
-		if spec.Samples > info.decided {
-			terms.Future += spec.Samples - info.decided
+		terms.Future = uint64(max(0, current.Rounds-info.rounds)) * current.Evaluation.Samples()
+		if current.Samples > info.decided {
+			terms.Future += current.Samples - info.decided
 		}
 	}
 
@@ -225,7 +235,7 @@ func (l *Leader) scanPlace(
 			Exact:     space.HasChosenScenarios(decided) || decided.AssetDraws != nil,
 			Usage:     campaign.Price.PerMillion != nil,
 			UnitSize:  wholeBlocks(campaign.UnitSize, block),
-			Adaptive:  campaign.UnitSize == loop.DefaultUnitSize,
+			Adaptive:  l.campaignInfos[campaign.Name].hasAdaptiveUnits,
 			Block:     block,
 		}}
 		if v, ok := s.Space(campaign.Space, decided.SpaceVersion); ok {

@@ -330,10 +330,19 @@ func (l *Leader) ApplyWorkerState(s *state.State, worker string) {
 	l.wants.Dispatch = true
 }
 
+// minProven is the number of committed samples from which a worker's rejections are left to package health.
+const minProven = 20
+
+// isUnproven reports whether a session has had no verdict, or mostly rejections. A campaign's first units are too small
+// to make a worker suspect, and a fast one would take hundreds of samples before its next verdict.
+func (s *session) isUnproven() bool {
+	return !s.hasVerdict || (s.rejected > s.committed && s.committed < minProven)
+}
+
 // leaseLimit returns how many more units a session may be leased:
 //
 //	the worker                                         gets
-//	awaits its first verdict, or an operator blocks it none
+//	awaits a verdict while unproven, or is blocked     none
 //	has a higher rejection rate than its peers         up to its status's MaxUnits at a time
 //	had all samples rejected before any peer delivered none while a peer's first results are on their way
 //	otherwise                                          what it has requested
@@ -343,8 +352,8 @@ func (l *Leader) leaseLimit(sess *session) int {
 	// A worker requests its next unit while it still uploads the last, so a worker at its maximum number of units is
 	// uploading. Other workers, if there are any, can take the work meanwhile.
 	uploading := len(l.sessions) > 1 && len(sess.leased) >= max(sess.initialRequest, sess.worker.Slots+1)
-	awaitsFirstVerdict := !sess.hasVerdict && (l.awaitsVerdict(sess) || uploading)
-	if awaitsFirstVerdict || sess.steered.Blocks(sess.worker.Process) {
+	awaitsFirstVerdicts := sess.isUnproven() && (l.awaitsVerdict(sess) || uploading)
+	if awaitsFirstVerdicts || sess.steered.Blocks(sess.worker.Process) {
 		return 0
 	}
 

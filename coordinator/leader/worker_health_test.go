@@ -8,6 +8,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/media/mediafile"
 )
 
 // New memory errors of a card speak against its worker; those from before it connected do not,
@@ -170,6 +171,51 @@ func TestImpossibleSpeedIsPointedOut(t *testing.T) {
 	for _, w := range l.Workers() {
 		if (w.Name == "eve") != strings.Contains(w.HealthReason, "more than 20 times as fast") {
 			t.Errorf("%s is %q: %s", w.Name, w.Health, w.HealthReason)
+		}
+	}
+}
+
+func TestAWorkerWhoseFirstSamplesWereRejectedWaitsForItsNextVerdict(t *testing.T) {
+	for name, c := range map[string]struct {
+		committed, rejected uint64
+		limit               int
+	}{
+		"its only sample was rejected": {rejected: 1, limit: 0},
+		"its only sample was accepted": {committed: 1, limit: 60},
+		"its samples are hard":         {committed: minProven, rejected: 100, limit: 60},
+	} {
+		fast := &session{requested: 60, hasVerdict: true, committed: c.committed, rejected: c.rejected}
+		fast.judging = map[loop.Unit]bool{{Campaign: "c", Count: 50}: true}
+		if got := New(Options{}).leaseLimit(fast); got != c.limit {
+			t.Errorf("%s: it may take %d units", name, got)
+		}
+	}
+}
+
+func TestAStatedUnitSizeIsALimit(t *testing.T) {
+	for document, want := range map[string]bool{
+		"samples: 9\n# unit_size: 50": true,
+		"samples: 9\nunit_size: 50":   false,
+		`{"unit_size": 50}`:           false,
+	} {
+		c := state.Campaign{Campaign: &loop.Campaign{UnitSize: loop.DefaultUnitSize}, Document: document}
+		if got := newCampaignInfo(&c).hasAdaptiveUnits; got != want {
+			t.Errorf("%q: its units may grow: %v", document, got)
+		}
+	}
+}
+
+func TestOneDumpInPlaceOfAnImagePausesNoCampaign(t *testing.T) {
+	l, info := New(Options{}), &campaignInfo{}
+	l.campaignInfos["c"] = info
+	d := &Delivery{}
+	d.Unit.Campaign = "c"
+	d.Judged.Verdicts = []loop.Verdict{{Gate: "blank", Reason: mediafile.CannotRead + "core.dump"}}
+
+	for _, wantsPause := range []bool{false, false, true} {
+		l.pauseIfUnreadable(state.New("cluster"), d)
+		if (info.pauseReason != "") != wantsPause {
+			t.Errorf("after %d units, the reason to pause is %q", info.unreadableUnits, info.pauseReason)
 		}
 	}
 }

@@ -74,7 +74,7 @@ type Run struct {
 	Usage bool
 	// UnitSize is the campaign's, 1..loop.MaxUnit.
 	UnitSize int
-	// Adaptive means that the campaign has the default unit size. Its first units are then smaller, and units that
+	// Adaptive means that the campaign does not state its unit size. Its first units are then smaller, and units that
 	// have a slow start are larger.
 	Adaptive bool
 	// Block is the number of consecutive indices that share a scenario. Above 1, units are cut only between blocks, and

@@ -243,6 +243,14 @@ func (p *Project) CheckTraining() error {
 	return nil
 }
 
+// StatedUnitSize returns the campaign's key unit_size, or 0 if the project omits it.
+func (p *Project) StatedUnitSize() int {
+	if !spec.LimitsUnitSize(p.CampaignFile.Text) {
+		return 0
+	}
+	return p.BaseCampaign.UnitSize
+}
+
 // WithKeys returns a document with more keys. A key that it has already is changed only if replace is set.
 func WithKeys(document []byte, replace bool, items ...yaml.MapItem) ([]byte, error) {
 	var root yaml.MapSlice

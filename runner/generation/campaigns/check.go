@@ -45,7 +45,7 @@ func (d *Design) CheckDocument() ([]byte, error) {
 		}
 	}
 	addIf(d.PinnedGenerator != "", "generator", d.PinnedGenerator)
-	addIf(d.choosesUnitSize(), "unit_size", d.UnitSize(c.Samples))
+	keys = append(keys, d.unitSizeKeys(c.Samples)...)
 	addIf(c.Block != 0, "block", c.Block)
 	addIf(c.QuotaBy != "", "quota_by", c.QuotaBy)
 	addIf(c.Evaluation.Target > 0, "evaluation", map[string]uint64{"target": c.Evaluation.Target})

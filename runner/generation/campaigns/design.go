@@ -156,28 +156,32 @@ func (d *Design) commonDocument(name string, seed uint64) ([]byte, error) {
 		return nil, err
 	}
 
-	if d.choosesUnitSize() {
-		roundCount := base.Rounds
-		if rounds != nil {
-			roundCount = rounds[0].Value.(int)
-		}
-		size := d.UnitSize(samples / uint64(roundCount))
-		keys = append(keys, yaml.MapItem{Key: "unit_size", Value: size})
+	roundCount := base.Rounds
+	if rounds != nil {
+		roundCount = rounds[0].Value.(int)
 	}
+	keys = append(keys, d.unitSizeKeys(samples/uint64(roundCount))...)
 	return project.WithKeys(d.CampaignFile.Text, true /* replace */, append(keys, rounds...)...)
 }
 
-// choosesUnitSize reports whether there are several slots, and the project has left the size of a unit open.
-func (d *Design) choosesUnitSize() bool {
-	return d.Slots > 1 && d.BaseCampaign.UnitSize == loop.DefaultUnitSize
+// UnitSize returns the key unit_size for a round: the project's, or else a size that gives each slot a unit. It returns
+// 0 if the server is to choose the size.
+func (d *Design) UnitSize(roundSamples uint64) int {
+	if stated := d.StatedUnitSize(); stated > 0 || d.Slots <= 1 {
+		return stated
+	}
+	if size := max(1, roundSamples/uint64(d.Slots)); size < loop.DefaultUnitSize {
+		return int(size)
+	}
+	return 0
 }
 
-// UnitSize returns the size that gives each slot a unit of a round, unless the project has chosen one.
-func (d *Design) UnitSize(roundSamples uint64) int {
-	if !d.choosesUnitSize() {
-		return d.BaseCampaign.UnitSize
+// unitSizeKeys returns the key unit_size, if the project's document needs one added.
+func (d *Design) unitSizeKeys(roundSamples uint64) []yaml.MapItem {
+	if size := d.UnitSize(roundSamples); size != d.StatedUnitSize() {
+		return []yaml.MapItem{{Key: "unit_size", Value: size}}
 	}
-	return int(min(max(1, roundSamples/uint64(d.Slots)), loop.DefaultUnitSize))
+	return nil
 }
 
 // FirstCampaign returns the project's campaign with the size at which the run creates it.

@@ -36,7 +36,7 @@ func (d *Design) NightDocument(name, policy string, seed uint64, likeness map[st
 	addIf(policy != "", "policy", policy)
 	addIf(d.PinnedGenerator != "", "generator", d.PinnedGenerator)
 	addIf(base.Block == space.BlockAuto, "block", request.BlockText(base.Block))
-	addIf(d.choosesUnitSize(), "unit_size", d.UnitSize(d.Nightly.Samples))
+	keys = append(keys, d.unitSizeKeys(d.Nightly.Samples)...)
 	if likeness != nil {
 		keys = append(keys, d.likenessKeys(likeness)...)
 	}
