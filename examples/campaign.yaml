@@ -77,7 +77,7 @@ learn_from:
 # Checks that every sample must pass. A rejected sample is generated again, with the same scenario
 # and a new seed. format requires image.png and label.json, and blank an image with more than one
 # colour; `hone gate list` shows all gates. If the first 64 samples are all rejected, the campaign
-# pauses and reports why.
+# pauses and reports why. Every campaign also has the gate media, which rejects broken and blank files.
 gates: [format, blank]
 # A gate may have parameters, such as a dataset of valid samples that calibrates its thresholds. The
 # calibrated gates together reject at most the share false_rejections of the valid samples in any stratum.
@@ -88,7 +88,7 @@ gates: [format, blank]
 # tilt_by: likeness
 max_attempts: 3         # rejections after which a sample is abandoned and reported
 
-# Samples per unit of work, 1 to 512.
+# The most samples per unit of work, 1 to 512. Without the key: 50, or more if a command starts slowly.
 unit_size: 50
 
 # Stratify every training component by this factor, so that the count for each level (here, each

@@ -23,7 +23,9 @@ import (
 type Blank struct{}
 
 // BlankRange is the largest range of a blank image: two 8-bit levels, as a fraction of the full range.
-const BlankRange = 2.0 / 255
+const BlankRange = blankLevels / 255.0
+
+const blankLevels = 2
 
 // Name is "blank".
 func (Blank) Name() string { return "blank" }
@@ -41,12 +43,29 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 
 	span, level := spanOf(decoded)
 	scores := []loop.Score{{Name: "range", Value: min(1, float64(span)/float64(255*level))}}
-	if span <= 2*level { // BlankRange, in integers
+	if span <= blankLevels*level {
 		levels := (span + level - 1) / level // rounded up
 		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels",
 			s.shownFile().Ext, levels), scores, nil
 	}
 	return true, "", scores, nil
+}
+
+// isFlat reports whether no channel of an image spans more than a number of 8-bit levels. The middle row decides about
+// most images, because the span of the whole is at least that of a part, and a level is at most 257.
+func isFlat(img image.Image, levels uint32) bool {
+	if whole, ok := img.(interface {
+		SubImage(image.Rectangle) image.Image
+	}); ok {
+		row := img.Bounds()
+		row.Min.Y += row.Dy() / 2
+		row.Max.Y = row.Min.Y + 1
+		if rangeOf(whole.SubImage(row)) > levels*257 {
+			return false
+		}
+	}
+	span, level := spanOf(img)
+	return span <= levels*level
 }
 
 // spanOf returns the largest range of an image's channels, and the value of one 8-bit level. Both are 16-bit values,

@@ -19,8 +19,8 @@
 // of samples against the reference of the gate likeness, for the tilt; so does [Stage.CompareViews]. Both use
 // package description, whose cache the gate likeness fills from the images that it decodes.
 //
-// The gate media reads clips, volumes and arrays through package mediareader. In a campaign that has it, a preview
-// stands in for the image of a sample that has none.
+// The gate media, which the server adds to every new campaign, reads clips, volumes and arrays through package
+// mediareader. In a campaign that has it, a preview stands in for the image of a sample that has none.
 //
 // A sample's members are its files, and a bundle is the staged archive of a delivery's samples. A reference is a
 // dataset of real or known valid samples. A calibrated gate has checks, each a score with a threshold per stratum (a

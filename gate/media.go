@@ -1,6 +1,8 @@
 package gate
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,19 +17,20 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
+	"hone/media/callfiles"
 	"hone/media/imagefile"
 	"hone/media/mediafile"
 	"hone/media/mediareader"
 )
 
-// mediaGate is the gate "media". It reads every image, array, clip and volume of a sample, and rejects what cannot be
-// decoded, is cut short, is not finite, or has blank frames or slices.
+// mediaGate is the gate "media". It reads every file of a sample whose format Hone knows, and rejects what cannot be
+// decoded, is cut short, is not finite, or is blank in any frame or slice. The server adds it to every new campaign.
 //
 // It also changes what the campaign's other gates see, wherever it stands in the list: a sample without an image gets
 // a preview in its place, and the gate duplicates compares such files by their pixels.
 type mediaGate struct {
 	Unconfigured
-	// MayBeBlank is nil for the files that are named like labels.
+	// MayBeBlank adds to the labels that accompany another file.
 	MayBeBlank    []string `json:"may_be_blank"`
 	MayBeInfinite []string `json:"may_be_infinite"`
 	Ignore        []string `json:"ignore"`
@@ -37,13 +40,13 @@ type mediaGate struct {
 func (mediaGate) Name() string { return mediafile.Gate }
 
 // Version is raised when the gate would give another verdict, preview or digest for the same sample.
-func (mediaGate) Version() string { return "1" }
+func (mediaGate) Version() string { return "2" }
 
 func (mediaGate) Parameters() []loop.GateParameter {
 	return []loop.GateParameter{{
 		Name: "may_be_blank",
 		Type: loop.ParameterList,
-		Doc:  `The files or arrays that may be blank, such as ["edges*"]. Default: those named like masks, labels or flow`,
+		Doc:  `The files or arrays that may be blank, such as ["edges*"], besides the masks and labels of another file`,
 	}, {
 		Name: "may_be_infinite",
 		Type: loop.ParameterList,
@@ -90,6 +93,9 @@ func (g mediaGate) Judge(ctx context.Context, s *Sample) (ok bool, reason string
 			reason = g.defectOf(s, m)
 		}
 	}
+	if reason == "" {
+		reason = g.lackOfContent(s)
+	}
 
 	if motions != nil {
 		motion := slices.Max(motions)
@@ -122,9 +128,9 @@ func (g mediaGate) read(ctx context.Context, s *Sample, withPreview bool) error 
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, mediareader.ErrUnsupported):
-			return fmt.Errorf(`%s %w. To skip the file, write "media: {ignore: [%s]}"`, misconfigured, err, m.Ext)
+			continue // like a file of an unknown format
 		case err != nil:
-			return fmt.Errorf("%s %w", misconfigured, err)
+			return fmt.Errorf("%s %w. To skip the file, %s", misconfigured, err, listUnder("ignore", m.Ext))
 		}
 		readings[m.Ext] = r
 	}
@@ -149,60 +155,89 @@ func isVariant(m loop.Member) bool {
 // defectOf returns the reason to reject a sample for one of its files, or "".
 func (g mediaGate) defectOf(s *Sample, m loop.Member) string {
 	r := s.readings[m.Ext]
-	if r == nil {
-		return g.defectOfImage(s, m)
+	switch {
+	case r != nil:
+	case isImage(m):
+		r = readImage(s, m)
+	default:
+		r = readNatively(m)
 	}
 	if r.Problem != "" {
 		return m.Ext + " " + r.Problem
 	}
 
 	for _, f := range r.Findings {
-		defect := strings.Join(strings.Fields(m.Ext+" "+f.Part+" "+f.Text), " ")
+		parameter := "ignore"
+		name := m.Ext
+		isAllowed := false
 		switch f.Kind {
 		case mediareader.Blank:
-			if !g.mayBeBlank(m.Ext) && !g.mayBeBlank(f.Part) {
-				return defect + blankRemedy
-			}
+			parameter = "may_be_blank"
+			name = cmp.Or(f.Part, m.Ext)
+			isAllowed = matchesAny(g.MayBeBlank, m.Ext) || matchesAny(g.MayBeBlank, f.Part) ||
+				mediafile.IsAnnotation(f.Part) || annotatesOther(s, m)
 		case mediareader.Infinite:
-			if !matchesAny(g.MayBeInfinite, m.Ext) && !matchesAny(g.MayBeInfinite, f.Part) {
-				return defect + "; if that is valid, list it under may_be_infinite"
-			}
-		default:
-			return defect
+			parameter = "may_be_infinite"
+			name = cmp.Or(f.Part, m.Ext)
+			isAllowed = matchesAny(g.MayBeInfinite, m.Ext) || matchesAny(g.MayBeInfinite, f.Part)
+		}
+		if !isAllowed {
+			defect := strings.Join(strings.Fields(m.Ext+" "+f.Part+" "+f.Text), " ")
+			return defect + "; if that is valid, " + listUnder(parameter, name)
 		}
 	}
 	return ""
 }
 
-const blankRemedy = "; if that is valid, list it under may_be_blank"
-
-func (g mediaGate) defectOfImage(s *Sample, m loop.Member) string {
-	if !isImage(m) {
-		return ""
-	}
-	img, err := s.Picture(m.Ext)
-	if err != nil {
-		return err.Error()
-	}
-
-	// A single channel may have small numbers, such as those of objects.
-	span, level := spanOf(img)
-	tolerance := 2 * level
-	switch img.(type) {
-	case *image.Gray, *image.Gray16, *image.Paletted:
-		tolerance = 0
-	}
-	if span <= tolerance && !g.mayBeBlank(m.Ext) {
-		return m.Ext + " is blank" + blankRemedy
-	}
-	return ""
+// listUnder says how to name a file in one of the gate's parameters.
+func listUnder(parameter, name string) string {
+	return fmt.Sprintf("add {%s: {%s: [%q]}} to the campaign's gates", mediafile.Gate, parameter, name)
 }
 
-func (g mediaGate) mayBeBlank(name string) bool {
-	if g.MayBeBlank == nil {
-		return mediafile.IsLabel(name)
+// readImage returns the defects of an image that needs no Python.
+func readImage(s *Sample, m loop.Member) *mediareader.Reading {
+	img, err := s.Picture(m.Ext)
+	if err != nil && cmp.Or(imagefile.Damage(m.Bytes), imagefile.Verify(m.Bytes)) == nil { // it is whole, but too large or of an unknown variant
+		return &mediareader.Reading{}
+	} else if err != nil {
+		return &mediareader.Reading{Problem: strings.TrimPrefix(err.Error(), m.Ext+" ")}
 	}
-	return matchesAny(g.MayBeBlank, name)
+
+	// The single channel of a further image may have small numbers, such as those of objects.
+	levels := uint32(blankLevels)
+	switch img.(type) {
+	case *image.Gray, *image.Gray16, *image.Paletted:
+		if m.Ext != s.shownFile().Ext {
+			levels = 0
+		}
+	}
+	if !isFlat(img, levels) {
+		return &mediareader.Reading{}
+	}
+	return &mediareader.Reading{Findings: []mediareader.Finding{{Kind: mediareader.Blank, Text: "is blank"}}}
+}
+
+// content returns a sample's own files, without those that are named like their annotations.
+func content(s *Sample) []loop.Member {
+	return lists.Filter(callfiles.Without(s.Members), func(m loop.Member) bool { return !mediafile.IsAnnotation(m.Ext) })
+}
+
+// annotatesOther reports whether a file is a mask or the like of another, and so is blank if that shows no object.
+func annotatesOther(s *Sample, m loop.Member) bool {
+	isData := func(other loop.Member) bool { return !mediafile.IsText(other) }
+	return mediafile.IsAnnotation(m.Ext) && slices.ContainsFunc(content(s), isData)
+}
+
+// lackOfContent returns the reason to reject a sample whose files are all empty, whatever their format, or "".
+func (g mediaGate) lackOfContent(s *Sample) string {
+	files := content(s)
+	isValid := func(m loop.Member) bool {
+		return len(bytes.TrimSpace(m.Bytes)) > 0 || matchesAny(g.MayBeBlank, m.Ext) || matchesAny(g.Ignore, m.Ext)
+	}
+	if len(files) == 0 || slices.ContainsFunc(files, isValid) {
+		return ""
+	}
+	return files[0].Ext + " is empty; if that is valid, " + listUnder("may_be_blank", files[0].Ext)
 }
 
 // matchesAny matches a file's name, or the last element of an array's.

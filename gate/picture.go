@@ -36,6 +36,9 @@ func (s *Sample) mainImage() (image.Image, error) {
 	if m, ok := mediafile.StandIn(s.Members); ok && s.readings[m.Ext] != nil {
 		return s.Picture(m.Ext)
 	}
+	if m, ok := mediafile.StandIn(s.Members); ok && s.readings != nil { // the gate media ignores it, or cannot read it
+		return nil, fmt.Errorf("%w, and %s%s", errNoImage, mediafile.CannotRead, m.Ext)
+	}
 	if other := mediafile.InPlaceOfImage(s.Members); other != "" {
 		return nil, fmt.Errorf("%w, and %s", errNoImage, other)
 	}

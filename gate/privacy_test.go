@@ -3,6 +3,7 @@ package gate
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"image"
 	"image/png"
 	"math"
@@ -214,4 +215,26 @@ func TestAuditFindsWhatTheFilterPassesC31(t *testing.T) {
 func passes(t *testing.T, g Gate, s *Sample) bool {
 	ok, _, _ := judge(t, g, s)
 	return ok
+}
+
+func TestAHoldoutThatIsTooSmallForAThresholdIsRejectedAtOnce(t *testing.T) {
+	c := newClinic(t)
+	for _, test := range []struct {
+		parameters      string
+		falseRejections float64
+		want            string
+	}{
+		{bothDatasets + "}", 0, "others@1 has 400 samples, but a threshold needs 999"},
+		{bothDatasets + "}", 0.01, "<nil>"},
+		{bothDatasets + `,"thresholds":{"copy":0.5}}`, 0, "<nil>"},
+	} {
+		stage, gating, err := c.pin("privacy", test.parameters)
+		gating.FalseRejections = test.falseRejections
+		if err == nil {
+			err = stage.CheckReferenceSizes(c.space, []string{"privacy"}, gating)
+		}
+		if !strings.Contains(fmt.Sprint(err), test.want) {
+			t.Errorf("%+v: %v", test, err)
+		}
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hone/api"
+	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -61,6 +62,31 @@ func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, s
 	}
 
 	return report
+}
+
+// CheckReferenceSizes returns a *loop.Error if a private gate has too few reference samples for a threshold. No review
+// can supply the missing scores, so the gate would never load, and its campaign would generate samples in vain.
+func (s *Stage) CheckReferenceSizes(space *loop.Space, names []string, gating *loop.Gating) error {
+	all, err := s.configure(space, s.ownGates(names), gating)
+	if err != nil {
+		return err
+	}
+
+	needed := referencesNeeded(shareOfBudget(all, gating))
+	for i := range all {
+		c := &all[i]
+		if c.plan == nil || !c.plan.Private || !c.needsReference() {
+			continue
+		}
+		r, isGiven := c.setup.References[c.plan.CalibrateOn]
+		if isGiven && r.Samples < uint64(needed) {
+			name := c.gate.Name()
+			return gateFieldError(slices.Index(names, name), name,
+				invalid.Errorf(c.plan.CalibrateOn, "%s has %d samples, but a threshold needs %d", r, r.Samples, needed).
+					WithRemedy("use a larger dataset, raise false_rejections, or set thresholds"))
+		}
+	}
+	return nil
 }
 
 // shareOfBudget divides the campaign's false-rejection budget equally among its calibrated checks, and returns one

@@ -53,7 +53,7 @@ func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 		defer mu.Unlock()
 
 		out[index] = digest
-		x.unchecked = cmp.Or(x.unchecked, mediafile.Unchecked(members, nil))
+		x.unchecked = cmp.Or(x.unchecked, mediafile.Unchecked(members, mediafile.WithGate(nil)))
 		if annotation.HasImages(members) {
 			x.imageErr = cmp.Or(x.imageErr, annotation.RequireImage(members))
 		}

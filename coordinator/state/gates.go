@@ -60,6 +60,15 @@ func (s *State) Gates(campaign string) (gates []string, changes int) {
 	return c.spec.Gates, c.gateChanges
 }
 
+// FirstGates returns the gates with which a campaign was created. The slice is shared and must not be modified.
+func (s *State) FirstGates(campaign string) (gates []string, exists bool) {
+	c := s.campaigns[campaign]
+	if c == nil {
+		return nil, false
+	}
+	return c.original.Gates, true
+}
+
 // Gating returns the current parameters, references, budget and reviewed scores of a campaign's gates, or nil if it has
 // none. The caller owns the struct, but not its map and slice.
 func (s *State) Gating(campaign string) *loop.Gating {

@@ -95,6 +95,12 @@ var labelName = regexp.MustCompile(`(?i)mask|label|(^|[^a-z])seg|instance|semant
 // IsLabel reports whether a file or an array is named like labels, which may be empty.
 func IsLabel(name string) bool { return labelName.MatchString(name) }
 
+// annotationName matches further names of what describes another file. A short word must stand alone.
+var annotationName = regexp.MustCompile(`(?i)annot|truth|heatmap|occupancy|(^|[^a-z])(gt|alpha|matte|meta|metadata|class|boxes)([^a-z]|$)`)
+
+// IsAnnotation reports whether a file or an array is named like something that describes another, and so may be empty.
+func IsAnnotation(name string) bool { return IsLabel(name) || annotationName.MatchString(name) }
+
 // controlName matches what accompanies a picture.
 var controlName = regexp.MustCompile(`(?i)depth|edge|normal|control`)
 

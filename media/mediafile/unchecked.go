@@ -40,8 +40,8 @@ func Unchecked(members []loop.Member, gates []string) string {
 	for _, m := range callfiles.Without(members) {
 		name := frameNumber.ReplaceAllString(m.Ext, "*")
 		switch {
-		case m.Ext == image.Ext || annotation.KindOf(m.Ext) == annotation.Mask || isText(m):
-		case KindOf(m) != "" || imagefile.HasExtension(m.Ext):
+		case m.Ext == image.Ext || annotation.KindOf(m.Ext) == annotation.Mask || IsText(m):
+		case KindOf(m) != "" || imagefile.CanVerify(m.Ext) || hasExtension(m.Ext, []string{"wav"}):
 			readable = lists.AppendUnique(readable, name)
 		default:
 			others = lists.AppendUnique(others, name)
@@ -68,7 +68,12 @@ func Unchecked(members []loop.Member, gates []string) string {
 	return strings.Join(sentences, " ")
 }
 
-func isText(m loop.Member) bool { return hasExtension(m.Ext, textExtensions) }
+// IsText reports whether a file is named like labels or text.
+func IsText(m loop.Member) bool { return hasExtension(m.Ext, textExtensions) }
+
+// WithGate returns the gates of a new campaign that lists some. The gate media comes last unless it is listed, so that
+// a listed gate still gives the reason for the samples that it rejects.
+func WithGate(gates []string) []string { return lists.AppendUnique(slices.Clone(gates), Gate) }
 
 // CannotRead marks the reason of a gate that has rejected a sample because of the kind of its files. No retry helps.
 const CannotRead = "the gate cannot read "
@@ -78,7 +83,7 @@ func InPlaceOfImage(members []loop.Member) string {
 	if m, ok := StandIn(members); ok {
 		return CannotRead + m.Ext + " without the gate " + Gate
 	}
-	isUnknown := func(m loop.Member) bool { return !isText(m) && !imagefile.HasExtension(m.Ext) }
+	isUnknown := func(m loop.Member) bool { return !IsText(m) && !imagefile.HasExtension(m.Ext) }
 	if m, ok := lists.First(callfiles.Without(members), isUnknown); ok {
 		return CannotRead + m.Ext
 	}

@@ -36,16 +36,17 @@ type Reading struct {
 
 // Finding is a defect of a file's values.
 type Finding struct {
-	// Kind is Blank, Infinite or "nan".
+	// Kind is Blank, Infinite or NaN.
 	Kind string
 	// Part names an array within the file, if it has several. Text follows those names.
 	Part, Text string
 }
 
-// The kinds of finding that may be valid.
+// The kinds of finding.
 const (
 	Blank    = "blank"
 	Infinite = "infinite"
+	NaN      = "nan"
 )
 
 // Check reads all of a file. A file of no known kind is taken for an image.

@@ -148,20 +148,19 @@ def test_the_page_steps_through_a_volume_and_plays_a_clip(scans):
 
 
 def test_files_that_no_gate_reads_are_named(scans, tmp_path):
-    files = {"image.png": "png(scene(seed))", "video.mp4": "clip(seed)", "sound.wav": "b'RIFF'"}
+    files = {"image.png": "png(scene(seed))", "video.mp4": "clip(seed)", "points.ply": "b'ply'"}
     said = scans.make("silent", 2, "blank", files)
     scans.hone("dataset", "export", "silent", "--to", str(tmp_path / "shards"))
 
     page = scans.get("/campaigns/silent?wait=1", Accept="text/html").decode()
     for text in (said, page, (tmp_path / "shards/README.md").read_text()):
-        assert "No gate checks video.mp4" in text
-        assert "gates: [blank, media]" in text
-        assert "No gate reads sound.wav" in text
+        assert "No gate checks" not in text
+        assert "No gate reads points.ply" in text
 
 
 def test_a_campaign_stops_if_its_gates_cannot_read_its_files(scans):
-    said = scans.make("unreadable", 100_000, "blank", {"image.dcm": "dicom(seed)"}, succeeds=False)
-    assert "cannot read image.dcm without the gate media" in said
+    said = scans.make("unreadable", 100_000, "blank", {"points.ply": "b'ply'"}, succeeds=False)
+    assert "cannot read points.ply" in said
 
 
 def test_the_privacy_gate_rejects_a_copy_of_a_protected_scan(scans, tmp_path):

@@ -115,7 +115,7 @@ func (p *Preview) Add(key string, scenario *api.Described, members []loop.Member
 
 	p.shown = append(p.shown, sample)
 	p.Notef("Sample %d: %s", len(p.shown), humanize.Printable(sample.describe()))
-	if warning := mediafile.Unchecked(members, p.Gates); warning != "" && len(p.shown) == 1 {
+	if warning := mediafile.Unchecked(members, mediafile.WithGate(p.Gates)); warning != "" && len(p.shown) == 1 {
 		p.Notef("Warning: %s", warning)
 	}
 }

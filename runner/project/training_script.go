@@ -1,10 +1,12 @@
 package project
 
 import (
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"hone/dataio/importing/folder"
 	"hone/dataio/trainingdata"
@@ -14,6 +16,7 @@ import (
 	"hone/loop"
 	"hone/loop/space"
 	"hone/media/annotation"
+	"hone/media/imagefile"
 	"hone/media/mediafile"
 	"hone/program/placeholder"
 )
@@ -75,12 +78,8 @@ func (p *Project) ScriptCommand(j Job, round int, data, results string) (string,
 func (p *Project) CheckImage(members []loop.Member) error {
 	_, hasImage := annotation.MainImage(members)
 	trainsOnImages := p.IsScript && p.Script.Format != "jsonl" && p.Script.Format != "files"
-	if m, ok := mediafile.StandIn(members); ok && !trainsOnImages {
-		if p.Like == "" || slices.Contains(p.BaseCampaign.Gates, mediafile.Gate) {
-			return nil
-		}
-		return invalid.Errorf("", "like compares images, and the sample has %s", m.Ext).
-			WithRemedy(`add "gates: [%s]" to %s, which gives it a preview`, mediafile.Gate, p.Path(p.CampaignFile.Name))
+	if _, hasPreview := mediafile.StandIn(members); hasPreview && !trainsOnImages {
+		return nil
 	}
 
 	needsImage := trainsOnImages || (p.Like != "" && !hasImage)
@@ -90,10 +89,19 @@ func (p *Project) CheckImage(members []loop.Member) error {
 
 	// The export would fail at an invalid label, unless a gate rejects its sample.
 	if needsImage && len(p.BaseCampaign.Gates) == 0 {
-		_, err := p.Masks.Read(members)
-		return err
+		if _, err := p.Masks.Read(members); err != nil && !slices.ContainsFunc(members, isCutShort) {
+			return err
+		}
 	}
 	return nil
+}
+
+// isCutShort reports whether a file is an incomplete image or JSON document, which the gate media rejects.
+func isCutShort(m loop.Member) bool {
+	if imagefile.HasExtension(m.Ext) {
+		return imagefile.Damage(m.Bytes) != nil || imagefile.Verify(m.Bytes) != nil
+	}
+	return strings.HasSuffix(m.Ext, ".json") && !json.Valid(m.Bytes)
 }
 
 // CheckLabels returns an error if a sample's files lack the labels that the training script's format needs. hasClass

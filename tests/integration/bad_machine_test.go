@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -90,5 +91,47 @@ func TestBadMachine(t *testing.T) {
 		if code != cmdutil.ExitOK || !strings.Contains(stdout, x.want) {
 			t.Errorf("hone %s: %d\n%.3000s\n%s", x.command, code, stdout, stderr)
 		}
+	}
+}
+
+func TestEveryCampaignRejectsBrokenFiles(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := newCrew(t, patient(t))
+	c.commands["server"] = func() *exec.Cmd {
+		return exec.Command(honeBinary(t), "serve", "--data", c.data("server"), "--listen", strings.TrimPrefix(c.server, "http://"))
+	}
+	c.commands["worker"] = func() *exec.Cmd {
+		const everyOtherIsNaN = `grey=if [ $(({seed} % 2)) = 0 ]; then echo '[NaN]'; else echo '[1]'; fi > {dir}/pose.json`
+		cmd := exec.Command(honeBinary(t), "work", "--server", c.server, "--data", c.data("worker"), "--generator-cmd", everyOtherIsNaN)
+		cmd.Dir = t.TempDir()
+		return cmd
+	}
+	c.start("server")
+	c.start("worker")
+	c.await("the worker", func() error {
+		status, err := c.client.Status(c.ctx)
+		return await.That(err == nil && len(status.Workers) == 1, err)
+	})
+	const document = "{name: grey, space: parts, generator: grey, samples: 20, max_attempts: 30, gates: [], decide: %s}"
+	c.put([]byte(greySpace), nil, []string{fmt.Sprintf(document, "auto")})
+
+	var campaign api.Campaign
+	c.await("the samples", func() (err error) {
+		campaign, err = c.client.Campaign(c.ctx, "grey")
+		return await.That(err == nil && campaign.Committed == 20, campaign)
+	})
+	if campaign.Rejected == 0 || !slices.Equal(campaign.Gates, []string{"media"}) {
+		t.Errorf("the gates %v have rejected %d samples", campaign.Gates, campaign.Rejected)
+	}
+	if put, err := c.client.CreateCampaign(c.ctx, fmt.Appendf(nil, document, "auto")); err != nil || put.Created {
+		t.Errorf("a repeated request: %+v, %v", put, err)
+	}
+
+	waiting := strings.Replace(fmt.Sprintf(document, "propose"), "name: grey", "name: waiting", 1)
+	c.put([]byte(greySpace), nil, []string{waiting})
+	code, _, said := hone(t, "", "campaign", "gates", "waiting", "--gates", "duplicates", "--server", c.server)
+	if changed, _ := c.client.Campaign(c.ctx, "waiting"); code != 0 || !slices.Equal(changed.Gates, []string{"duplicates", "media"}) {
+		t.Errorf("after a change, the gates are %v: %s", changed.Gates, said)
 	}
 }

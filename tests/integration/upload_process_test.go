@@ -62,7 +62,7 @@ func TestDirectUploads(t *testing.T) {
 			return command
 		}
 		c.start("server", "worker")
-		c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{"{name: one, space: shapes, policy: eager, generator: shapes, samples: 1200, gates: [format], unit_size: 100, max_attempts: 1}"})
+		c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{"{name: one, space: shapes, policy: eager, generator: shapes, samples: 1200, gates: [format, {media: {may_be_blank: [image.png]}}], unit_size: 100, max_attempts: 1}"})
 		var now api.Campaign
 		c.await("the campaign", func() error { now, _ = c.client.Campaign(c.ctx, "one"); return await.That(now.Ended(), now) })
 		if now.Committed != 1200 || now.Rejected != 0 {

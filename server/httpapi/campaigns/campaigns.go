@@ -84,6 +84,7 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 	}
 
 	c.applyPrice(&campaign)
+	c.addMediaGate(ctx, &campaign)
 
 	var policy initialPolicy
 	err = campaign.Validate(space)             // only now is the price known

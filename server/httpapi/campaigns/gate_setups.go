@@ -14,6 +14,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/mediafile"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -21,6 +22,20 @@ import (
 // A gate's setup consists of its parameters and its references: the datasets that the parameters name, such as real
 // images to compare samples with. A reference is pinned to one version, so that later versions do not change the gate.
 // The exception is the photographs of a campaign that follows deployment (C48).
+
+// addMediaGate gives a campaign's document the gate media, whatever gates it lists. The repeated document of a stored
+// campaign that lacks the gate stays as it is, so that it is still a duplicate.
+func (c *routes) addMediaGate(ctx context.Context, campaign *loop.Campaign) {
+	_, isNeeded := c.Gates.Members()[mediafile.Gate] // a program that embeds the server may have only its own gates
+	c.View(ctx, func(s *state.State) {
+		if first, exists := s.FirstGates(campaign.Name); exists {
+			isNeeded = slices.Contains(first, mediafile.Gate)
+		}
+	})
+	if isNeeded {
+		campaign.Gates = mediafile.WithGate(campaign.Gates)
+	}
+}
 
 // pinGates validates a campaign's gates and their parameters, and pins their references. A dataset that is named
 // without a version (version 0) gets the version in keep, the references that are already pinned, if it is there, and
@@ -64,6 +79,10 @@ func (c *routes) pinGates(
 			c.View(ctx, func(s *state.State) { r, err = findReference(s, campaign, name, version) })
 			return r, err
 		})
+
+	if err == nil {
+		err = gates.CheckReferenceSizes(space, campaign.Gates, campaign.Gating())
+	}
 
 	hasNothingToWaitFor := len(campaign.LearnFrom) == 0 && !leader.FollowsPhotographs(campaign)
 	if err == nil && campaign.SamplesPerRound > 0 && hasNothingToWaitFor {

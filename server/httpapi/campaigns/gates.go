@@ -1,7 +1,9 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -9,6 +11,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/mediafile"
 	"hone/server/httpapi/route"
 )
 
@@ -67,10 +70,14 @@ func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.Change
 
 	// Check the new gates on a copy of the campaign: their parameters, and that the generator produces what they need.
 	if current != nil { // otherwise the state machine reports the unknown campaign
+		if slices.Contains(current.Gates, mediafile.Gate) {
+			command.Gates = mediafile.WithGate(command.Gates)
+		}
+
 		next := *current
-		next.Gates = in.Body.Gates
+		next.Gates = command.Gates
 		next.GateSetups = loop.GateSetups{}
-		next.FalseRejections = in.Body.FalseRejections
+		next.FalseRejections = cmp.Or(in.Body.FalseRejections, current.FalseRejections)
 
 		for name, values := range in.Body.Parameters {
 			parameters, err := loop.CanonicalParameters(values)

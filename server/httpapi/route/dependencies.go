@@ -30,6 +30,8 @@ type ConfigurableGates interface {
 	// Pin validates parameters, and pins the datasets that they name to the versions that resolve finds.
 	Pin(ctx context.Context, space *loop.Space, names []string, setups loop.GateSetups,
 		resolve func(dataset string, version int) (loop.Reference, error)) (loop.GateSetups, error)
+	// CheckReferenceSizes rejects a pinned reference that is too small for a gate that cannot run uncalibrated.
+	CheckReferenceSizes(space *loop.Space, names []string, gating *loop.Gating) error
 	// Status reports on loading and calibration without waiting. If start is set, gates start to load.
 	Status(space *loop.Space, names []string, gating *loop.Gating, start bool) []api.GateStatus
 }
