@@ -14,6 +14,9 @@ import (
 // suggest that examples were renamed, and the pairs then describe only a part of the set.
 const maxUnmatchedShare = 0.05
 
+// minRowsForLoss is the size below which no test could find a loss on a set.
+const minRowsForLoss = 5
+
 const chooseSetRemedy = "evaluate both models on the same examples, under the same names, or choose a set with --eval-set"
 
 func trainedOnError(set string) error {
@@ -42,8 +45,9 @@ func (r *Request) requireComparedSets(
 		return func(row setRow) bool { return !row.IsTrainedOn && slices.Equal(row.Models, []int{side}) }
 	}
 	for _, row := range omitted {
+		isTooSmall := row.Rows < minRowsForLoss && !row.HasSummaries
 		switch {
-		case row.IsTrainedOn, !isRequired(row.Name), isOnlyOf(1)(row):
+		case isTooSmall, row.IsTrainedOn, !isRequired(row.Name), isOnlyOf(1)(row):
 		case !isOnlyOf(0)(row):
 			withdraw("%s may be worse: the models share no example of %s", g.B, describe(row.Name))
 		default:

@@ -405,3 +405,23 @@ if is_training:
 		}
 	}
 }
+
+func TestANightDoesNotPromoteAModelThatWasTrainedOnTheFixedSet(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	p := newNightProject(t, "approve: false")
+	const copying = `    if draft.rng.random() < 0.5:
+        return {"image.png": draft.rng.choice(sorted(__import__("pathlib").Path("test").glob("*/*.png"))).read_bytes()}
+    pixels =`
+	writeProjectFile(t, p.dir, "generator.py", strings.Replace(nightGenerator, "    pixels =", copying, 1))
+	writeProjectFile(t, p.dir, "plan", "sound")
+
+	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(1), "--output", "json")
+
+	var result runner.NightResult
+	noError(t, json.Unmarshal([]byte(stdout), &result))
+	night := result.Night
+	if night.State != api.NightWaiting || len(night.Figures) > 0 || !strings.Contains(night.Reason, "examples of the fixed set") {
+		t.Errorf("got %s", stdout)
+	}
+}
