@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 	"time"
 
 	"hone/internal/activity"
@@ -40,9 +38,6 @@ type Mirror struct {
 	// Warn is told where the files are kept that a command has moved into the folder.
 	Warn func(warning string)
 }
-
-// ignoreFile keeps the copies out of Git.
-const ignoreFile = ".gitignore"
 
 // stamps are those of an original and of its copy, when that was made.
 type stamps struct{ Original, Copy filetree.Stamp }
@@ -90,7 +85,7 @@ func (m *Mirror) Update(originals []string) error {
 
 	content, _ := json.Marshal(index) // it has only numbers and strings
 	return errors.Join(os.WriteFile(m.indexPath(), content, 0o666),
-		os.WriteFile(filepath.Join(m.Dir, ignoreFile), []byte("*\n"), 0o666))
+		os.WriteFile(filepath.Join(m.Dir, ".gitignore"), []byte("*\n"), 0o666))
 }
 
 // Remove deletes the copies.
@@ -102,46 +97,15 @@ func (m *Mirror) Remove() error {
 	return errors.Join(filetree.RemoveAll(m.Dir), os.RemoveAll(m.indexPath()))
 }
 
-// create creates the folder, unless it exists. Its mark keeps package rescue from taking a copy for an original.
-func (m *Mirror) create() error {
-	if filetree.Exists(m.Dir) {
-		return nil
-	}
-	if err := os.MkdirAll(m.Dir, 0o777); err != nil {
-		return err
-	}
-	_, err := rescue.Mark(m.Dir)
-	return err
-}
-
-// keepUsersFiles saves the files that a command has moved into the folder: those that are older than the last update,
-// and are no copies.
 func (m *Mirror) keepUsersFiles() error {
-	index := m.readIndex()
-	files := rescue.Below(m.Dir)
-	maps.DeleteFunc(files, func(name, _ string) bool {
-		_, isCopy := index["/"+name]
-		return isCopy || name == ignoreFile
-	})
-
-	updated := time.Unix(0, filetree.StampAt(m.indexPath()).Modified)
-	foreign := new(rescue.Originals).Foreign(files, updated)
-	if len(foreign) == 0 {
+	if !filetree.Exists(m.Dir) {
 		return nil
 	}
-	kept, err := rescue.Keep(foreign)
-	if err == nil {
-		m.Warn(fmt.Sprintf("A command has put older files among the copies of your data. "+
-			"They may be your only copies, so they are kept in %s.", kept))
+	message, err := rescue.Folder(m.Dir)
+	if message != "" {
+		m.Warn(message)
 	}
 	return err
-}
-
-// readIndex returns the stamps of the last update, by original. Without a valid index, all files are copied again.
-func (m *Mirror) readIndex() (index map[string]stamps) {
-	content, _ := os.ReadFile(m.indexPath())
-	_ = json.Unmarshal(content, &index)
-	return index
 }
 
 // list returns the originals, what is below them, and the folders above them.
@@ -190,7 +154,10 @@ func add(found map[string]fs.FileInfo, path string, skipped []fs.FileInfo) {
 // removeOutdated deletes all but the wanted folders and the intact copies of wanted files. It returns the stamps of
 // those copies.
 func (m *Mirror) removeOutdated(wanted map[string]fs.FileInfo) map[string]stamps {
-	earlier := m.readIndex()
+	var earlier map[string]stamps
+	content, _ := os.ReadFile(m.indexPath()) // without a valid index, all files are copied again
+	_ = json.Unmarshal(content, &earlier)
+
 	intact := map[string]stamps{}
 	for path, entry := range filetree.Walk(m.Dir) {
 		original := path[len(m.Dir):]
@@ -207,7 +174,8 @@ func (m *Mirror) removeOutdated(wanted map[string]fs.FileInfo) map[string]stamps
 	return intact
 }
 
-// copyFile copies a file, unless it cannot be opened.
+// copyFile copies a file, unless it cannot be opened. The copy has the present time, by which package rescue knows it
+// for Hone's own.
 func copyFile(from, to string) error {
 	source, err := os.Open(from)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {

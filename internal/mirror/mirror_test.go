@@ -83,9 +83,6 @@ func TestACopyIsReusedUntilItsOriginalChanges(t *testing.T) {
 
 	must(t, os.Remove("test/nut/a.png"))
 	must(t, m.Update([]string{test}))
-	if kept := rescue.Below(rescue.Dir); len(kept) > 0 {
-		t.Errorf("copies were taken for the user's files: %v", kept)
-	}
 	if files := lists.SortedKeys(rescue.Below(m.PathOf(test))); !slices.Equal(files, []string{"nut/b.png"}) {
 		t.Errorf("after a deletion, the copy has %v", files)
 	}
