@@ -40,7 +40,7 @@ func checkDashboardRoutes(t *testing.T, c *crew) {
 	if sum != inDay {
 		t.Errorf("the rates have %d samples by day, not %d", sum, inDay)
 	}
-	if gates, err := c.client.PassRates(c.ctx, "three", day); err != nil || len(gates.Gates) != 2 ||
+	if gates, err := c.client.PassRates(c.ctx, "three", day); err != nil || len(gates.Gates) != 3 ||
 		gates.Gates[0].Attempts != inDay+gates.Gates[0].Rejected+gates.Gates[1].Rejected {
 		t.Errorf("of %d samples by day: %+v, %v", inDay, gates, err)
 	}

@@ -78,7 +78,7 @@ func TestPrivacyC31(t *testing.T) {
 	}
 	// This filter is so wide that the gaps around the protected records give them away.
 	const gate = "{privacy: {protected: patients, holdout: others, thresholds: {copy: 0}, max_tpr: %v}}"
-	if code, out := s.hone("gate", "test", "patients", "--gates", fmt.Sprintf(gate, 0.5)); code != 0 || !strings.Contains(out, "299 of 300") { // one image is flat
+	if code, out := s.hone("gate", "test", "patients", "--gates", fmt.Sprintf(gate, 0.5)); code != 0 || !strings.Contains(out, "300 of 300") {
 		t.Errorf("hone gate test on the records themselves: %s", out)
 	}
 	if code, out := s.create("d", "policy: p, samples: 600, gates: ["+fmt.Sprintf(gate, 0.12)+"]"); code != 0 {
@@ -87,7 +87,7 @@ func TestPrivacyC31(t *testing.T) {
 	s.awaitCampaign("d", "the pause", func(now api.Campaign) bool { return now.State == api.CampaignPaused })
 	s.expect("campaign show d", 0, "d@1 is not published", "attack hole", "hone campaign resume d")
 	s.expect("dataset show d@1", 3)
-	if got := s.query("SELECT DISTINCT reason, scores IS NULL FROM shapes.verdicts WHERE campaign = 'd'"); got != "the image is too similar to a protected record,true" {
+	if got := s.query("SELECT DISTINCT reason, scores IS NULL FROM shapes.verdicts WHERE campaign = 'd' AND gate = 'privacy'"); got != "the image is too similar to a protected record,true" {
 		t.Errorf("verdicts: %s", got)
 	}
 	s.holds("count(scores) = 0 FROM shapes.samples")

@@ -23,6 +23,10 @@ import (
 // images to compare samples with. A reference is pinned to one version, so that later versions do not change the gate.
 // The exception is the photographs of a campaign that follows deployment (C48).
 
+// versionWithMedia is the first encoding version whose nodes all have the gate media. An older node could judge none of
+// the campaign's samples if it became the leader (C25).
+const versionWithMedia = 12
+
 // addMediaGate gives a campaign's document the gate media, whatever gates it lists. The repeated document of a stored
 // campaign that lacks the gate stays as it is, so that it is still a duplicate.
 func (c *routes) addMediaGate(ctx context.Context, campaign *loop.Campaign) {
@@ -30,6 +34,8 @@ func (c *routes) addMediaGate(ctx context.Context, campaign *loop.Campaign) {
 	c.View(ctx, func(s *state.State) {
 		if first, exists := s.FirstGates(campaign.Name); exists {
 			isNeeded = slices.Contains(first, mediafile.Gate)
+		} else if len(s.NodesBehind(versionWithMedia)) > 0 {
+			isNeeded = false
 		}
 	})
 	if isNeeded {
