@@ -17,6 +17,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/mediafile"
 	"hone/runner/generation/campaigns"
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/request"
@@ -269,7 +270,8 @@ func (r *nightRun) chooseCampaign(ctx context.Context, policy string, likeness m
 		}
 
 		isFull := c.Ended() && c.Round >= maxLoopRounds
-		isUsable = err == nil && last.Design == design && c.State != api.CampaignClosed && !isFull
+		isUnchecked := found && !slices.Contains(c.Gates, mediafile.Gate) // a stored campaign may accept broken files
+		isUsable = err == nil && last.Design == design && c.State != api.CampaignClosed && !isFull && !isUnchecked
 		if found && !isUsable && !c.Ended() {
 			why := api.Steer{Author: nightAuthor, Reason: "the project was edited"}
 			if _, err := r.client.CloseCampaign(ctx, c.Name, why); err != nil {

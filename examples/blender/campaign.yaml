@@ -11,5 +11,4 @@ first_samples: 80 # the second round targets the model's failures, and generates
 rounds: 2
 evaluation: {target: 200} # extra samples per round, from the target; never trained on
 
-gates: [blank]
 unit_size: 20
