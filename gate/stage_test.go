@@ -676,7 +676,7 @@ func TestImport(t *testing.T) {
 		return d
 	}
 	d := staged()
-	j, err := st.Import(context.Background(), 5, d)
+	j, err := st.Import(context.Background(), 5, d, nil /* omitted */, d.Unit.First)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -703,14 +703,14 @@ func TestImport(t *testing.T) {
 	} {
 		d := staged()
 		corrupt(&d)
-		if j, err := st.Import(context.Background(), 5, d); err == nil {
+		if j, err := st.Import(context.Background(), 5, d, nil /* omitted */, d.Unit.First); err == nil {
 			t.Errorf("%s: it was taken: %+v", name, j.Samples)
 		}
 	}
 
 	d = staged()
 	clear(s.staged)
-	if _, err := st.Import(context.Background(), 5, d); !errors.Is(err, loop.ErrStagingGone) {
+	if _, err := st.Import(context.Background(), 5, d, nil /* omitted */, d.Unit.First); !errors.Is(err, loop.ErrStagingGone) {
 		t.Errorf("gone: %v", err)
 	}
 }

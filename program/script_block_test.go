@@ -230,8 +230,8 @@ func TestAnInterruptedCallLeavesItsOutputAndTheUsersFilesC42(t *testing.T) {
 	os.WriteFile(outside+"/old.png", []byte("old"), 0o644)
 	os.Chtimes(outside+"/old.png", time.Time{}, time.Now().Add(-time.Hour))
 	syscall.Mkfifo(outside+"/moved", 0o600)
-	t.Setenv("OUTSIDE", outside)
-	g := openScript(t, "exec 2>>errors.txt; cd $OUTSIDE; mv old.png {dir}; echo no font; : > moved; sleep 600")
+	t.Setenv("OUTSIDE", outside) // the command computes the path, so no view covers it
+	g := openScript(t, "exec 2>>errors.txt; cd $(printenv OUTSIDE); mv old.png {dir}; echo no font; : > moved; sleep 600")
 	ctx, interrupt := context.WithCancel(t.Context())
 	go func() {
 		os.ReadFile(outside + "/moved")

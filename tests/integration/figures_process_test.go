@@ -217,7 +217,7 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 		default:
 			c.states("campaign show", show, "!took")
 			c.states("report", report, "!generator time", "!0 ms")
-			c.states("page", page, "!Generator time", "!Worst", "!Rejected")
+			c.states("page", page, "!Generator time", "!Worst", "!Rejected 0")
 		}
 	}
 	c.states("budgets", c.web("/budgets"), "uniform 60%", "tilted 30%", "short 7.5%", "priced 3.0%")

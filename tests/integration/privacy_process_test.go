@@ -54,7 +54,7 @@ func (s signals) create(name, keys string) (int, string) {
 // C31: protected records stay out of SQL, versions are audited, and one above the bound is not published.
 func TestPrivacyC31(t *testing.T) {
 	long.Medium(t)
-	s := newSignals(t, "", "samples: 600, rounds: 1")
+	s := newSignals(t, "", "samples: 600, rounds: 1, gates: [{media: {may_be_blank: [image.png]}}]")
 	s.published(1)
 	s.importImages("c", 0, 300, "patients", "--protected", nil)
 	s.importImages("c", 300, 600, "others", "", nil)
@@ -78,7 +78,7 @@ func TestPrivacyC31(t *testing.T) {
 	}
 	// This filter is so wide that the gaps around the protected records give them away.
 	const gate = "{privacy: {protected: patients, holdout: others, thresholds: {copy: 0}, max_tpr: %v}}"
-	if code, out := s.hone("gate", "test", "patients", "--gates", fmt.Sprintf(gate, 0.5)); code != 0 || !strings.Contains(out, "300 of 300") {
+	if code, out := s.hone("gate", "test", "patients", "--gates", fmt.Sprintf(gate, 0.5)); code != 0 || !strings.Contains(out, "299 of 300") { // one image is flat
 		t.Errorf("hone gate test on the records themselves: %s", out)
 	}
 	if code, out := s.create("d", "policy: p, samples: 600, gates: ["+fmt.Sprintf(gate, 0.12)+"]"); code != 0 {
