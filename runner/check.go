@@ -15,6 +15,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/rescue"
 	"hone/loop/arms"
+	"hone/media/mediafile"
 	"hone/runner/console"
 	"hone/runner/generation/campaigns"
 	"hone/runner/generation/embedded"
@@ -195,7 +196,7 @@ func (r *checkRun) noteRejections(ctx context.Context, campaign string) error {
 	}
 	rates, err := r.client.PassRates(ctx, campaign, api.Selection{AtLeast: status.Sequence})
 	for _, gate := range rates.Gates {
-		if gate.Rejected > 0 && slices.Contains(r.BaseCampaign.Gates, gate.Name) {
+		if gate.Rejected > 0 && slices.Contains(mediafile.WithGate(r.BaseCampaign.Gates), gate.Name) {
 			r.Warnf("The gate %s rejected %d of %s. The last reason: %s.", gate.Name, gate.Rejected,
 				humanize.Count(gate.Attempts, "sample"), humanize.Printable(gate.Reason))
 		}

@@ -186,7 +186,7 @@ factors:
 	if k := numbers.Cost; k.Currency != "EUR" || k.Price != 3600 || math.Abs(k.Money-k.Seconds) > 1e-6 || k.Money <= 0 {
 		t.Errorf("without a price of the reader's own it is the campaign's: %+v", k)
 	}
-	if len(numbers.Gates) != 3 || numbers.Gates[0].Attempts < rounds*perRound || len(numbers.Cost.ByRound) != rounds || numbers.Cost.ByRound[0].Samples != perRound {
+	if len(numbers.Gates) != 2 || numbers.Gates[0].Attempts < rounds*perRound || len(numbers.Cost.ByRound) != rounds || numbers.Cost.ByRound[0].Samples != perRound {
 		t.Errorf("gates %+v, cost %+v", numbers.Gates, numbers.Cost)
 	}
 
