@@ -137,9 +137,9 @@ func TestRunKeepsTheAnswersToItsRequestAfterAnInterruption(t *testing.T) {
 			}
 		}
 
-		chosen, _ := os.ReadDir(filepath.Join(dir, "labelled"))
+		chosen, _ := filepath.Glob(dir + "/labelled/*.jpg")
 		answers := t.TempDir()
-		writeProjectFile(t, answers, "a.csv", "example,label\n"+chosen[i].Name()+","+class)
+		writeProjectFile(t, answers, "a.csv", "example,label\n"+filepath.Base(chosen[i])+","+class)
 		code, _, problem := hone(t, "", "label", "import", match[1], answers+"/a.csv", "--author", "test", "--server", match[2])
 		if code != cmdutil.ExitOK {
 			t.Fatal(problem)
@@ -177,7 +177,7 @@ func TestRunAnswersItsRequestWithTheLabelsInTheFolder(t *testing.T) {
 	_ = cmd.Wait()
 
 	// Two copies are sorted into class folders under another name, and the third is deleted.
-	copies, _ := filepath.Glob(dir + "/labelled/*")
+	copies, _ := filepath.Glob(dir + "/labelled/*.jpg")
 	for i, folder := range []string{dir + "/labelled/A", dir + "/labelled/b"} {
 		foldertest.Must(t, errors.Join(os.Mkdir(folder, 0o755), os.Rename(copies[i], folder+"/x.jpg")))
 	}
