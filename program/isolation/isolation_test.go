@@ -123,6 +123,7 @@ func contentsOf(dir string) map[string]string {
 		content, _ := os.ReadFile(path)
 		contents[name] = string(content)
 	}
+	delete(contents, ".gitignore")
 	return contents
 }
 
