@@ -9,7 +9,10 @@ import (
 	"math"
 	"path"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
 	"hone/loop"
 	"hone/media/imagefile"
@@ -32,9 +35,14 @@ func readNatively(m loop.Member) *mediareader.Reading {
 		return readWAV(m.Bytes)
 	case ".xml":
 		err = mediafile.CheckXML(m.Bytes)
+	case ".txt", ".csv", ".tsv":
+		return readNumbers(m.Bytes)
 	default:
 		if imagefile.CanVerify(m.Ext) {
 			err = imagefile.Verify(m.Bytes)
+		}
+		if err == nil && isFlatNetpbm(m.Bytes) {
+			return &mediareader.Reading{Findings: []mediareader.Finding{{Kind: mediareader.Blank, Text: "is blank"}}}
 		}
 	}
 
@@ -48,6 +56,43 @@ var (
 	foundNaN      = mediareader.Finding{Kind: mediareader.NaN, Text: "has NaN values"}
 	foundInfinite = mediareader.Finding{Kind: mediareader.Infinite, Text: "has infinite values"}
 )
+
+// readNumbers finds values that are not finite in the lines that have only numbers, such as YOLO's labels. In any other
+// line, nan may be a word.
+func readNumbers(content []byte) *mediareader.Reading {
+	isSeparator := func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }
+	isText := func(field string) bool {
+		_, err := strconv.ParseFloat(field, 64)
+		return err != nil
+	}
+
+	for line := range strings.Lines(strings.ToLower(string(content))) {
+		hasNaN := strings.Contains(line, "nan")
+		if !hasNaN && !strings.Contains(line, "inf") {
+			continue
+		}
+		fields := strings.FieldsFunc(strings.ReplaceAll(line, "-nan", "nan"), isSeparator) // C prints a sign
+		switch {
+		case len(fields) < 2 || slices.ContainsFunc(fields, isText):
+		case hasNaN:
+			return &mediareader.Reading{Findings: []mediareader.Finding{foundNaN}}
+		default:
+			return &mediareader.Reading{Findings: []mediareader.Finding{foundInfinite}}
+		}
+	}
+	return &mediareader.Reading{}
+}
+
+// netpbmHeader matches the header of a binary PGM or PPM file.
+var netpbmHeader = regexp.MustCompile(`^P[56](?:(?:\s|#.*\n)+\d+){3}\s`)
+
+// isFlatNetpbm reports whether a file is such an image, and repeats its first pixels throughout.
+func isFlatNetpbm(content []byte) bool {
+	const period = 6 // a multiple of the bytes of every kind of pixel
+	header := netpbmHeader.Find(content)
+	pixels := content[len(header):]
+	return header != nil && len(pixels) > period && bytes.Equal(pixels[period:], pixels[:len(pixels)-period])
+}
 
 // stringOrNonFinite matches a JSON string, or a word that Python writes for a number that JSON lacks.
 var stringOrNonFinite = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|NaN|Infinity`)

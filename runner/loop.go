@@ -59,6 +59,8 @@ type loopTerms struct {
 	TestVersion int    `json:"test_version,omitempty"`
 	// IsMeasured is set if the command predict gives that edition's results on the fixed set.
 	IsMeasured bool `json:"measured,omitempty"`
+	// Measurement identifies the model in production, and the command predict that has given its figure.
+	Measurement string `json:"measurement,omitempty"`
 	// DueRandomLabels counts those that a change of the photographs calls for, and that no night has asked for yet.
 	DueRandomLabels int `json:"due_random_labels,omitempty"`
 	// PhotographAlerts has the IDs of the alerts on the photographs that were open on the last night.

@@ -61,6 +61,8 @@ type nightRun struct {
 	fixed fixedSet
 	night api.Night
 	notes []string
+	// isProductionMeasured is set if tonight's predict has measured the model in production on the fixed set.
+	isProductionMeasured bool
 	// randomCount is the number of random labels on which the models are measured.
 	randomCount int64
 	// step says what the night is doing, and so completes the reason of a failure.
@@ -270,6 +272,7 @@ func (r *nightRun) takeSteps(ctx context.Context) error {
 	}{
 		{"run the setup", r.setUpIfEdited},
 		{"read the real data", r.readRealData},
+		{"store the space", r.storePlainSpace}, // its visibility decides who can read the photographs
 		{"import the photographs", r.importPhotographs},
 		{"generate the samples", r.generate},
 		{"train the model", r.train},
@@ -326,10 +329,14 @@ func (r *nightRun) readRealData(ctx context.Context) (err error) {
 
 // recordDecision makes the night final. The model's copy comes first, so that the history never promotes a lost model.
 func (r *nightRun) recordDecision(ctx context.Context) error {
+	if r.isProductionMeasured {
+		r.terms.Measurement = r.measurementOf(r.standing.Production())
+	}
 	if r.night.State == api.NightPromoted {
 		if err := r.results.Keep(&r.night); err != nil {
 			return err
 		}
+		r.terms.Measurement = r.measurementOf(&r.night)
 	}
 	return r.record(ctx)
 }

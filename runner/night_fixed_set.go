@@ -101,22 +101,26 @@ func (r *nightRun) measureOnFixedSet(ctx context.Context, night *api.Night) (exa
 	return r.postPredictions(ctx, night.Model.Name, predictions, on)
 }
 
-// remeasureProduction measures the model in production on the fixed set, unless a night has done so on this edition.
-// It reports whether the model has new results.
+// measurementOf identifies a night's model together with tonight's command predict.
+func (r *nightRun) measurementOf(night *api.Night) string {
+	return project.DigestOfValues(night.Model.Name, r.sources.PredictDigest())
+}
+
+// remeasureProduction measures the model in production on the fixed set, unless the same command predict has done so
+// on this edition. It reports whether the model has new results.
 func (r *nightRun) remeasureProduction(ctx context.Context, edition string) (bool, error) {
 	production := r.standing.Production()
 	if production == nil || r.fixed.examples == nil {
 		return false, nil
 	}
-	if known := r.standing.FixedFigure(production); known != nil && known.Measured && known.EvalSet == edition {
+	known := r.standing.FixedFigure(production)
+	if known != nil && known.EvalSet == edition && r.terms.Measurement == r.measurementOf(production) {
 		return false, nil
 	}
 
-	err := r.results.Keep(production)
-	if err == nil {
-		_, err = r.measureOnFixedSet(ctx, production)
-	}
-	if err != nil && ctx.Err() == nil { // the comparison then leaves the decision to a person
+	_, err := r.measureOnFixedSet(ctx, production)
+	r.isProductionMeasured = err == nil
+	if err != nil && ctx.Err() == nil { // its earlier results count, and without any a person decides
 		r.Warnf("The model in production is not measured on the fixed set: %v.", err)
 	}
 	return err == nil, ctx.Err()

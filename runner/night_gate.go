@@ -86,12 +86,13 @@ func (r *nightRun) addFixedFigure(ctx context.Context, edition string) error {
 	return r.addFigure(ctx, &r.night, edition)
 }
 
-// predict applies a night's model to a folder of images, and returns the path of the predictions.
+// predict applies a night's model to a folder of images, and returns the path of the predictions. It uses the copy that
+// production would get, beside which the training's other files are missing.
 func (r *nightRun) predict(ctx context.Context, night *api.Night, images string) (predictions string, err error) {
-	model := night.Model.Path
-	if night.Day != r.night.Day {
-		model = r.results.Promoted(night)
+	if err := r.results.Keep(night); err != nil {
+		return "", err
 	}
+	model := r.results.Promoted(night)
 	absolute := func(path string) string {
 		path, _ = filepath.Abs(path) // the working directory is the project's
 		return path

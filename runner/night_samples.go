@@ -117,9 +117,6 @@ func (r *nightRun) generate(ctx context.Context) error {
 	if model, err := r.sealedModel(ctx); err != nil || model != nil {
 		return err
 	}
-	if err := r.storePlainSpace(ctx); err != nil {
-		return err
-	}
 	if r.isCheck {
 		r.BaseCampaign = campaigns.CheckCampaign(r.Project)
 		r.Nightly.Samples = max(campaigns.FirstNightRounds, r.BaseCampaign.Samples)

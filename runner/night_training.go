@@ -72,7 +72,12 @@ func (r *nightRun) train(ctx context.Context) error {
 		if err := r.describeModel(ctx, training, data); err != nil || r.fixed.examples == nil {
 			return 0, err
 		}
-		return r.measureOnFixedSet(ctx, &r.night)
+		examples, err := r.measureOnFixedSet(ctx, &r.night)
+		if err != nil && ctx.Err() == nil {
+			err = fmt.Errorf("%w\nThe command predict got only %s. If the model needs further files, name their folder "+
+				"under nightly: model. To train again, delete %s", err, r.Nightly.Model, r.Path(r.results.OfNight(r.night.Day)))
+		}
+		return examples, err
 	}
 	r.trainer.CheckData = func(ctx context.Context, line string, _ int, folder *export.Folder) error {
 		return r.checkTrainingData(ctx, line, 0 /* no rounds are read */, folder)
@@ -89,7 +94,11 @@ func (r *nightRun) train(ctx context.Context) error {
 		Terms:      fmt.Sprint(behaviours.Latest),
 		History:    project.DigestOfValues(r.sources.TrainingInputs(), r.night.Round)[:8],
 	}
-	return r.withOutputs(dir, func() error { return r.trainer.RunNight(ctx, job, training) })
+	run := func() error { return r.trainer.RunNight(ctx, job, training) }
+	if training.IsFinished(job) { // its files would seem to be the user's, because they are older than this attempt
+		return run()
+	}
+	return r.withOutputs(dir, run)
 }
 
 // withOutputs runs commands whose files are no edits. It keeps the user's files that they move into dir (C42).
@@ -163,6 +172,7 @@ func (r *nightRun) describeModel(ctx context.Context, training *trainer.Night, d
 			model.Samples++
 		}
 	}
+	model.Samples -= data.HeldOut
 	r.night.Model = model
 	r.night.TrainingSeconds += r.trainer.Elapsed().Seconds()
 

@@ -58,6 +58,8 @@ type Folder struct {
 
 	// HasPolygons is set once Update has written YOLO labels that are polygons.
 	HasPolygons bool
+	// HeldOut is the number of samples that Update has moved into val.
+	HeldOut int
 	// Classes has the classes by their numbers in the annotations, or by the order of their folders. Update sets it.
 	Classes map[int]string
 

@@ -41,6 +41,7 @@ func (f *Folder) holdOut() error {
 		}
 	}
 
+	f.HeldOut = 0
 	for _, example := range f.chooseHeldOut() {
 		if err := f.moveToValidation(example); err != nil {
 			return err
@@ -92,6 +93,8 @@ func (f *Folder) moveToValidation(example Example) error {
 	place := os.Rename
 	if len(filetree.Entries(filepath.Dir(image))) == 1 {
 		place = filetree.Copy
+	} else {
+		f.HeldOut++
 	}
 	for _, file := range files {
 		target := filepath.Join(f.Dir, validationDir, strings.TrimPrefix(file, root))

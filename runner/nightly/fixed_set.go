@@ -1,6 +1,7 @@
 package nightly
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -44,7 +45,11 @@ func LinkTests(set *realdata.Set, source, dir string) (*TestImages, error) {
 	stems := lists.Set(lists.Map(examples, func(e realdata.Example) string { return folder.Stem(e.Image) }))
 	for _, example := range examples {
 		name := path.Base(example.Image)
-		if len(stems) < len(examples) { // the readers of results know a file by this name too
+		switch {
+		case len(stems) == len(examples):
+		case example.Class != "": // its folder would give the class away
+			name = fmt.Sprintf("test-%.8x%s", sha256.Sum256([]byte(example.Image)), path.Ext(name))
+		default: // the readers of detections and masks know a file by this name too
 			name = strings.ReplaceAll(example.Image, "/", "_")
 		}
 		if err := linkExample(set, example, filepath.Join(dir, name)); err != nil {

@@ -77,3 +77,8 @@ func (p *Project) CheckNightly() error {
 	}
 	return nil
 }
+
+// PredictDigest identifies the command predict, with its code.
+func (s *Sources) PredictDigest() string {
+	return DigestOfValues(readProgram(s.project.Predict, s.names()).text)
+}

@@ -386,6 +386,40 @@ func TestAModelWaitsUntilHoneCanTestItsFileC51(t *testing.T) {
 	}
 }
 
+func TestARepairedPredictMeasuresProductionAgain(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	p := newNightProject(t, "keep: 2")
+	writeProjectFile(t, p.dir, "train.py", strings.Replace(nightTrainer, `"".join(rows)`, `"".join(rows[:45])`, 1))
+	writeProjectFile(t, p.dir, "plan", "first")
+	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(1))
+	requireOutput(t, stdout, "75.0% accuracy", "is promoted")
+
+	writeProjectFile(t, p.dir, "train.py", nightTrainer)
+	refused := p.play(2, "ruined", api.NightRefused, "first")
+
+	requireOutput(t, refused.Night.Reason+refused.Loop.Quality, "0.0% instead of 100.0%", "100.0% accuracy")
+}
+
+func TestAModelThatNeedsAnotherFileIsNotPromotedC51(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	p := newNightProject(t, "keep: 2")
+	writeProjectFile(t, p.dir, "plan", "sound")
+	writeProjectFile(t, p.dir, "train.py", nightTrainer+`if not is_training:
+    Path(sys.argv[4]).with_name("written").read_text()
+`)
+
+	for range 2 {
+		_, stderr := p.hone(cmdutil.ExitFailure, "night", "--date", dayOfNight(1))
+
+		requireOutput(t, stderr, "got only model", "To train again")
+	}
+	if exists(filepath.Join(p.dir, "hone-results/production")) || exists(filepath.Join(p.dir, "hone-kept")) {
+		t.Error("the model is in production, or the repeated night has taken its own files for the user's")
+	}
+}
+
 func TestATrainerThatChoosesItsCheckpointNeverSeesTheFixedSet(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()

@@ -209,7 +209,7 @@ func TestChangesOfACampaignAreAnnouncedAndListed(t *testing.T) {
 	c.expect("campaign policy fixed even --author bob --reason simpler", 0)
 
 	wider := strings.Replace(string(shapes.SpaceDocument), "\nfactors:\n", "\nfactors:\n  - {name: lens, levels: [a, b]}\n", 1)
-	c.expect("space put --author ann --reason lenses "+c.saved("space.yaml", wider), 0, "fixed stays on shapes@2")
+	c.expect("space put --expect 2 --author ann --reason lenses "+c.saved("space.yaml", wider), 0, "fixed stays on shapes@2")
 	options := api.OutcomesOptions{Space: "shapes", Model: "net@1", EvalSet: "field"}
 	row := `{"example":"a","scenario":{"light":"low"},"correct":true}`
 	if _, err := c.client.PostOutcomes(c.ctx, options, strings.NewReader(row)); err != nil {

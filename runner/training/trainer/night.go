@@ -36,6 +36,11 @@ type Night struct {
 	BeforeSeal func(data *export.Folder) (examples int64, _ error)
 }
 
+func (n *Night) marker(j project.Job) string { return filepath.Join(n.Dir, markerPrefix+j.History) }
+
+// IsFinished reports whether an earlier attempt has run the training command, but has not posted the results.
+func (n *Night) IsFinished(j project.Job) bool { return project.Exists(n.marker(j)) }
+
 // RunNight trains a night's model, posts its results, and seals it. It does not repeat a command that has succeeded.
 func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 	folder := t.newFolder(filepath.Dir(n.Dir), j)
@@ -43,7 +48,7 @@ func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 	folder.HoldsOut = n.HoldsOut
 	folder.IsLasting = true
 
-	marker := filepath.Join(n.Dir, markerPrefix+j.History)
+	marker := n.marker(j)
 	command, err := t.ScriptCommand(j, n.Number, folder.Dir, n.Dir)
 	if err != nil {
 		return err
