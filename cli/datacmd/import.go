@@ -270,6 +270,7 @@ func writeImported(w io.Writer, result *importing.Result) {
 
 	if result.Protected {
 		fmt.Fprintln(w, "Only the files were stored: no example names, no factors and no rows in SQL.")
+		cmdutil.WriteOptional(w, "%s\n", result.Warning)
 		return
 	}
 	cmdutil.WriteList(w, []string{"FACTOR", "KNOWN", "NO LEVEL"}, result.Factors, func(f importing.Factor) []string {

@@ -33,7 +33,7 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 		}
 	}
 
-	g.wants(200, job, "POST /v1/spaces", `{"name":"lab",`+lightFactor+`}`)
+	g.wants(200, job, "POST /v1/spaces", `{"name":"lab","visibility":"public",`+lightFactor+`}`)
 	g.wants(200, job, "POST /v1/policies", `{"name":"flat","strategy":"uniform"}`)
 	g.wants(200, job, "POST /v1/campaigns", `{"name":"c","space":"lab","policy":"flat","generator":"none","samples":8}`)
 	pool := t.TempDir()

@@ -87,7 +87,7 @@ const (
 // bothInstallations creates the public data, and the private resources whose names the outsiders try. That a name is
 // taken is no secret, so these differ only in their contents.
 const bothInstallations = `
-beta /v1/spaces {"name":"street",` + lightFactor + `}
+beta /v1/spaces {"name":"street","visibility":"public",` + lightFactor + `}
 beta /v1/policies {"name":"common"}
 beta /v1/policies {"name":"lent"}
 beta /v1/campaigns {"name":"day","space":"street","policy":"common",` + twoRounds + `,"learn_from":[{"model_line":"net"}]}
