@@ -87,7 +87,8 @@ def import_programs(released: Path) -> list[str]:
 
 
 def test_each_released_module_can_be_the_first_import(released: Path) -> None:
-    run_with(CURRENT, FIRST_IMPORTS, *import_programs(released), PYTHONDONTWRITEBYTECODE="")  # compile the package only once
+    programs = import_programs(released)
+    run_with(CURRENT, FIRST_IMPORTS, *programs, PYTHONDONTWRITEBYTECODE="")  # compile the package only once
 
 
 def test_released_imports_pass_a_type_checker(released: Path, tmp_path_factory: pytest.TempPathFactory) -> None:

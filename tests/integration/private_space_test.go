@@ -244,7 +244,7 @@ func TestPrivateSpaceC39(t *testing.T) {
 	gpus := g.token("gpus", api.RoleWorker)
 	g.commands["w"] = func() *exec.Cmd { return g.command(gpus, "work", "--name", "w", "--slots", "1", "--data", g.data("w")) }
 	g.start("w")
-	public, private := newTeam(g, "open", "speech", ""), newTeam(g, "hush", "vision", "visibility: private\n")
+	public, private := newTeam(g, "open", "speech", "visibility: public\n"), newTeam(g, "hush", "vision", "visibility: private\n")
 
 	// The insiders go first, and fill the caches.
 	for _, insider := range []string{private.token, readOnlyForm(private.token), g.token("dashboard", api.RoleViewer, "vision"), g.client.Token} {

@@ -67,7 +67,7 @@ func TestTwoTeamsAcrossFailovers(t *testing.T) {
 	g.runAs("w", gpus, "work", "--name", "w", "--slots", "1", "--data", g.data("w"))
 	g.runAs("billing", gpus, "work", "--name", "billing", "--slots", "2", "--data", g.data("billing"), "--generator-cmd", "billing=python3 "+g.data("billing.py")+" "+g.dir)
 	g.start("w", "billing")
-	public, private := newTeam(g, "open", "speech", ""), newTeam(g, "hush", "vision", "visibility: private\n")
+	public, private := newTeam(g, "open", "speech", "visibility: public\n"), newTeam(g, "hush", "vision", "visibility: private\n")
 	folder := t.TempDir()
 	noError(t, os.WriteFile(folder+"/"+person+".txt", []byte("the record of "+person), 0o600))
 	g.output(private.token, "import", folder, "--space", "hushspace", "--name", "hushpeople")
