@@ -106,7 +106,7 @@ func tryWithOtherOwners(t *testing.T, g *guarded, routes map[string][]api.Role) 
 	if err := os.WriteFile(folder+"/a.txt", []byte("a photo"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := api.NewWithToken("", ann).PutSpace(g.ctx, shapes.SpaceDocument); err != nil {
+	if _, err := api.NewWithToken("", ann).PutSpace(g.ctx, append([]byte("visibility: public\n"), shapes.SpaceDocument...)); err != nil {
 		t.Fatal(err)
 	}
 	g.output(ann, "import", folder, "--space", "shapes", "--name", "photos", "--split", "train")
