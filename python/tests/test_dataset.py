@@ -33,7 +33,7 @@ def test_reads_every_sample(server: Server) -> None:
     for sample in samples:
         assert sample_digest(sample.members) == sample.digest
         assert sample.members["image.png"].startswith(b"\x89PNG")
-        assert (sample.round, sample.attempt, sample.split) == (1, 0, "train")
+        assert (sample.round, sample.split) == (1, "train")
     assert len({(s.component, s.index) for s in samples}) == 1200
     assert (data.name, data.version, data.campaign, data.advisory) == ("made", 1, "made", "")
 

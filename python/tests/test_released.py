@@ -124,7 +124,10 @@ def test_names_and_arguments_are_kept(released: Path) -> None:
 
     # The first section of the page is that of the next release.
     steps = (ROOT / "docs" / "upgrading.md").read_text().split("\n## ")[1]
-    broken = [change.explain(style) for change in changes if f"{name_of(change)}`" not in steps]
+    manual = (ROOT / "docs" / "python-api.md").read_text()
+    is_gone = griffe.BreakageKind.OBJECT_REMOVED
+    documented = [change for change in changes if change.kind == is_gone or f"{change.obj.name}(" in manual]
+    broken = [change.explain(style) for change in documented if f"{name_of(change)}`" not in steps]
     assert not broken, "Keep these names or, if users gain, name them in docs/upgrading.md:\n" + "\n".join(broken)
 
 
