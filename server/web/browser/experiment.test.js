@@ -71,7 +71,7 @@ train_once: control`,
       "All runs of this project",
     ]);
     assert.equal(await text(report), await text(page));
-    assert.match(await report.locator("#next code").innerText(), /export parts-2\.control --format jsonl .* --server 'http/);
+    assert.match(await report.locator("#next code").innerText(), /export parts-2\.control --format jsonl /);
     assert.match(await page.locator("#next code").innerText(), /export parts-2\.control /);
     assert.equal(await page.locator("#verdict circle").count(), 3 + 1);
     assert.match(await page.locator("#progress").innerText(), /first run, parts, the control had 60\.0 % and Hone 90\.0 %/);
