@@ -15,8 +15,6 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/goccy/go-yaml"
-
 	"hone/api"
 	"hone/dataio/realdata"
 	"hone/internal/gitignore"
@@ -24,7 +22,6 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/arms"
 )
 
 // Options configure an export's destination and layout.
@@ -284,22 +281,10 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		return nil, err
 	}
 
-	hasClasses := e.options.Format == imageFolder || e.options.Format == plainFiles
-	source := e.dataset.Campaign
-	if mixture := e.dataset.Mixture; mixture != nil { // that of an arm has the classes of its campaign
-		if first := humanize.Unversioned(mixture.Sources[0].Dataset); arms.Dataset(first) == e.dataset.Name {
-			source = first
-		}
-	}
-	if hasClasses && source != "" {
-		campaign, err := e.client.Campaign(ctx, source)
-		var keys struct {
-			QuotaBy string `yaml:"quota_by"`
-		}
-		if err := cmp.Or(err, yaml.Unmarshal([]byte(campaign.Document), &keys)); err != nil {
+	if e.options.Format == imageFolder || e.options.Format == plainFiles {
+		if err := e.loadQuotaBy(ctx); err != nil {
 			return nil, err
 		}
-		e.quotaBy = keys.QuotaBy
 	}
 
 	wasComplete := e.target.done && len(damaged) == 0

@@ -2,13 +2,17 @@ package export
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
+
+	"github.com/goccy/go-yaml"
 
 	"hone/api"
 	"hone/dataio/trainingdata"
 	"hone/internal/lists"
 	"hone/loop/space"
+	"hone/spec/usage"
 )
 
 // classOf returns a sample's class, or "". stated is that of its own file, which takes precedence over its scenario.
@@ -39,4 +43,43 @@ func (e *Export) chooseClassFactor() string {
 			chosen, other))
 	}
 	return chosen
+}
+
+// loadQuotaBy reads that key from the document of the dataset's campaign, if it has one.
+func (e *Export) loadQuotaBy(ctx context.Context) error {
+	name, err := e.firstCampaign(ctx)
+	if err != nil || name == "" {
+		return err
+	}
+	campaign, err := e.client.Campaign(ctx, name)
+	if err != nil {
+		return err
+	}
+
+	var keys struct {
+		QuotaBy string `yaml:"quota_by"`
+	}
+	if err := yaml.Unmarshal([]byte(campaign.Document), &keys); err != nil {
+		return err
+	}
+	e.quotaBy = keys.QuotaBy
+	return nil
+}
+
+// firstCampaign returns the dataset's campaign, or the first one among a mixture's sources. It returns "" for imports.
+func (e *Export) firstCampaign(ctx context.Context) (string, error) {
+	if e.dataset.Mixture == nil {
+		return e.dataset.Campaign, nil
+	}
+	for _, source := range e.dataset.Mixture.Sources {
+		name, version, err := usage.ParseVersioned(source.Dataset)
+		if err != nil {
+			return "", err
+		}
+		dataset, err := e.client.Dataset(ctx, name, version)
+		if err != nil || dataset.Campaign != "" {
+			return dataset.Campaign, err
+		}
+	}
+	return "", nil
 }

@@ -57,7 +57,7 @@ func TestTeamGuide(t *testing.T) {
 	for path := range filetree.Walk(shell.Dir + "/dataset") {
 		images += strings.Count(path, ".png")
 	}
-	if images != samples {
-		t.Errorf("the dataset has %d images, want %d", images, samples)
+	if images != 2*samples {
+		t.Errorf("the dataset has %d images, want %d steered ones and as many of the baseline", images, samples)
 	}
 }
