@@ -12,7 +12,8 @@ import (
 // PassEnvFlag returns --pass-env.
 func PassEnvFlag() cli.Flag {
 	return flags.Strings("pass-env",
-		"pass the variable `NAME`, or all that match a pattern such as 'AWS_*', to programs, which otherwise get no AWS_ variables and at most a read-only token; repeatable")
+		"pass the variable `NAME`, or all that match a pattern such as 'AWS_*', to programs, "+
+			"which otherwise get no AWS_ variables and at most a read-only token; repeatable")
 }
 
 // ProgramCredentials returns the credentials for the programs of a process that uses client.

@@ -59,7 +59,8 @@ func (s *State) PublicRealData() map[string][]string {
 }
 
 // CheckPrivateImport rejects an owner's import if it would hide the data of a space from those who may rely on them:
-// datasets of an earlier release, real data that are public already, and other owners' campaigns.
+// stored datasets of a space that is not marked YieldsToImports, real data that are public already, and other owners'
+// campaigns.
 func (s *State) CheckPrivateImport(space, owner string) *Refused {
 	name := s.PublicByDefault(space)
 	if name == "" {

@@ -39,7 +39,7 @@ func isOwnName(name string) bool {
 }
 
 // Mark records that an existing directory is a data directory, and keeps Hone's entries out of Git. It ignores a
-// failure, because a server must start even on a full disk; the directory is then recognised like one of an earlier release.
+// failure, because a server must start even on a full disk. The directory is then recognised by its entries.
 func Mark(dir string) {
 	if !hasMarker(dir) {
 		_ = os.WriteFile(filepath.Join(dir, markerFile), []byte(markerText), 0o644)

@@ -76,7 +76,7 @@ func checkKeepsRetargets(versions []state.SpaceVersion, next *loop.Space) error 
 }
 
 // isNewTarget reports whether next changes only the latest version's target, and gives a factor shares that it has never
-// had. Somebody has then chosen them.
+// had. Such shares are a deliberate edit by the user.
 func isNewTarget(versions []state.SpaceVersion, next *loop.Space, factor string) bool {
 	hasSameShares := func(v state.SpaceVersion) bool {
 		f := v.Space.Factor(factor)
