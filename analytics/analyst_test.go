@@ -19,6 +19,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -41,7 +42,7 @@ func TestLockDown(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
+	object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent))
 	w.addPart(loop.SampleParts, s.Name, object)
 	dir := t.TempDir()
 	v := w.run(dir).latest(w)
@@ -115,7 +116,7 @@ func TestForms(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 1, 0, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 1, 0, 0, space.Absent)))
 
 	v := w.run(t.TempDir()).latest(w)
 	for query, want := range map[string]string{
@@ -279,7 +280,7 @@ func TestCopiesFollow(t *testing.T) {
 
 	v := w.run(t.TempDir(), func(o *Options) { o.Queries.AtOnce = 4; o.Queries.Lag = time.Hour })
 	for i := range uint64(6) {
-		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
+		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, space.Absent)))
 		a, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples", at, 0)
 		if err != nil || a.Sequence < at || fmt.Sprint(a.Rows) != fmt.Sprintf("[[%d]]", i+1) {
 			t.Fatalf("at %d: %+v: %v", at, a, err)
@@ -325,7 +326,7 @@ func TestAtLeastIsAMinimum(t *testing.T) {
 
 	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Lag = -1 }).latest(w)
 	for i := range uint64(3) {
-		w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
+		w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, space.Absent)))
 		v.latest(w)
 		if a, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples", 1, 0); err != nil || fmt.Sprint(a.Rows) != fmt.Sprintf("[[%d]]", i+1) {
 			t.Errorf("with %d samples: %+v: %v", i+1, a, err)
@@ -339,7 +340,7 @@ func TestHeldViewSaysWhy(t *testing.T) {
 	s := shapes()
 	w.addSpace(s)
 	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Hold = time.Nanosecond }).latest(w)
-	object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
+	object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent))
 	w.mu.Lock()
 	w.away = object.Key
 	w.mu.Unlock()
@@ -363,7 +364,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 	v := w.run(dir, func(o *Options) { o.Queries.AtOnce = 4 }).latest(w)
 	var slow []*copyRef
 	for i := range uint64(6) {
-		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
+		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, space.Absent)))
 		if i < 3 {
 			l, err := v.copiesFor(nil).acquire(t.Context(), nil, at, false)
 			if err != nil {
@@ -400,7 +401,7 @@ func TestCopiesAreRebuilt(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent)))
 	dir := t.TempDir()
 	ask := func(v *running, at uint64) {
 		t.Helper()

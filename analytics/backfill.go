@@ -116,7 +116,7 @@ func (l *layout) earlierAssignments(f *loop.Factor) string {
 		value = sqlfile.Literal(number)
 		if f.When != nil {
 			isPresent := "CASE (" + l.inSetSQL(*f.When) + ") WHEN true THEN "
-			level = isPresent + level + " WHEN false THEN " + literal(loop.AbsentName) + " END"
+			level = isPresent + level + " WHEN false THEN " + literal(space.AbsentName) + " END"
 			value = isPresent + value + " END"
 		}
 	}

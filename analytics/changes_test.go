@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -15,15 +17,15 @@ func TestEachVersionOfAGeneratorIsOneChange(t *testing.T) {
 	long.Medium(t)
 	w := newWorld(t)
 	s := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "low", Target: 1}}},
+		{Name: "light", Kind: space.Ordinal, Levels: []loop.Level{{Name: "low", Target: 1}}},
 	}}
 	w.addSpace(s)
 
 	var rows []loop.SampleRow
 	for i, versions := range []string{"1", "12", "12", "2", "23", "2"} {
-		all := []loop.Marginal{{1 << 32}}
+		all := []space.Marginal{{1 << 32}}
 		round := loop.Round{Campaign: "c", Number: i + 1, SpaceVersion: 1, PolicyVersion: 1, Base: all, Target: all}
-		round.Components = []loop.Component{{Domain: loop.Train, Over: loop.OverBase, Share: 1 << 32, Quota: 2}}
+		round.Components = []space.Component{{Domain: loopsample.Train, Over: space.OverBase, Share: 1 << 32, Quota: 2}}
 		w.add(loop.Change{Round: &loop.DecidedRound{Space: s.Name, Policy: "p", Round: round}})
 		for index, version := range versions {
 			row := sample("c", loop.Name{Round: i + 1, Index: uint64(index)}, 0)

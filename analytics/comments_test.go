@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -47,7 +48,7 @@ func TestEverythingHasAComment(t *testing.T) {
 
 	next := shapes()
 	next.Name, next.Version = "odd", 2
-	next.Factors = append(next.Factors, loop.Factor{Name: "late", Kind: loop.Categorical, Levels: []loop.Level{{Name: "a", Target: 1}}})
+	next.Factors = append(next.Factors, loop.Factor{Name: "late", Kind: space.Categorical, Levels: []loop.Level{{Name: "a", Target: 1}}})
 	w.addSpace(next)
 	v.latest(w)
 	if got, want := ask(of("samples", "late")), "[[The factor late: its level; absent where the scenario has no such factor, NULL where it is not known.]]"; got != want {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Otherwise, reading one version or day would sort all results of the space.
@@ -16,7 +17,7 @@ func TestFiltersOnCurrentOutcomesPrecedeItsWindow(t *testing.T) {
 	s.Factors[0].Name = "captured_at" // the hidden column must exist all the same
 	w.addSpace(s)
 	for i, name := range []string{"a", "b", "c", "d"} {
-		row := loop.Outcome{Example: "e", Scenario: []loop.Code{0, 0, 0, loop.Absent}, CapturedAt: int64(i+1) * 86_400e6}
+		row := loop.Outcome{Example: "e", Scenario: []loop.Code{0, 0, 0, space.Absent}, CapturedAt: int64(i+1) * 86_400e6}
 		w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: name, Version: name}, row))
 	}
 	v := w.run(t.TempDir()).latest(w)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -17,7 +18,7 @@ const runRows = 5 * rowGroup
 
 // oneFactor returns a space that is cheap to insert into.
 func oneFactor(name string) *loop.Space {
-	factor := loop.Factor{Name: name, Kind: loop.Categorical, Levels: []loop.Level{{Name: "a", Target: 1}}}
+	factor := loop.Factor{Name: name, Kind: space.Categorical, Levels: []loop.Level{{Name: "a", Target: 1}}}
 	return &loop.Space{Name: "shapes", Version: 1, Factors: []loop.Factor{factor}}
 }
 

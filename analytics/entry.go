@@ -14,6 +14,8 @@ import (
 	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/aggregate"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // This file builds the SQL that reads the outcomes of one learn_from entry. evidence.go runs it and collects the rows.
@@ -41,12 +43,12 @@ import (
 // failure.
 type evidenceEntry struct {
 	// learned describes the entry in the resulting evidence.
-	learned loop.Learned
+	learned space.Learned
 	models  []loop.EvidenceModel
 	// value is the column with the measured value, and metric its definition in the space. metric is nil if outcomes
 	// are judged by the column correct.
 	value  string
-	metric *loop.Metric
+	metric *space.Metric
 	// ofClassRows selects the rows with the metrics of a class, instead of the outcomes of examples.
 	ofClassRows bool
 	entryStats
@@ -65,15 +67,15 @@ type entryStats struct {
 
 // evidenceSources lists the sources that count, and evidenceOrigins the origins. Queries encode each by its index.
 var (
-	evidenceSources = []loop.Source{loop.SourceMixture, loop.SourceProbe, loop.SourceTarget}
-	evidenceOrigins = []loop.Origin{loop.Real, loop.Synthetic}
+	evidenceSources = []space.Source{space.SourceMixture, space.SourceProbe, space.SourceTarget}
+	evidenceOrigins = []evidence.Origin{evidence.Real, evidence.Synthetic}
 )
 
 // newEntry returns the entry for from, with its metric resolved. The caller adds the models and the statistics.
 func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
 	e := evidenceEntry{
 		value: "loss",
-		learned: loop.Learned{
+		learned: space.Learned{
 			ModelLine:  from.ModelLine,
 			EvalSet:    from.EvalSet,
 			Task:       from.Task,
@@ -87,10 +89,10 @@ func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
 	case "":
 		return e, nil
 	case loop.MetricLoss:
-		e.metric = &loop.Metric{Name: loop.MetricLoss, Better: loop.Lower}
+		e.metric = &space.Metric{Name: loop.MetricLoss, Better: space.Lower}
 	default:
 		metrics := r.space.Metrics()
-		i := slices.IndexFunc(metrics, func(m loop.Metric) bool { return m.Name == from.Metric })
+		i := slices.IndexFunc(metrics, func(m space.Metric) bool { return m.Name == from.Metric })
 		if i < 0 {
 			return e, loop.NotFound("metric", "version %d of space %q has no metric %q",
 				r.space.Version, r.space.Name, from.Metric)
@@ -110,7 +112,7 @@ func (e *evidenceEntry) outcomesQuery(r *evidenceReader, columns string) string 
 	judgedBy := "correct"
 	if e.metric != nil {
 		judgedBy = e.value
-		columns += ", " + queries.Text("measured_columns", e.value, loop.MaxMeasured)
+		columns += ", " + queries.Text("measured_columns", e.value, evidence.MaxMeasured)
 	}
 
 	condition := "model_line IN " + e.distinctValues(func(m loop.EvidenceModel) string { return m.ModelLine })
@@ -192,7 +194,7 @@ func indexMapSQL[T ~string](texts []T) string {
 	return sqlList(all)
 }
 
-// findMetricRange finds the best value and the cap (the worst value) of a metric without a threshold: see loop.Learned.
+// findMetricRange finds the best value and the cap (the worst value) of a metric without a threshold: see space.Learned.
 func (e *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) error {
 	if e.metric == nil || e.metric.Fail != nil || len(e.models) == 0 {
 		return nil
@@ -204,7 +206,7 @@ func (e *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) 
 	best := "least(0, quantile_disc(_value, 0.01))"
 	worse := ">"
 	quantile := "0.99"
-	if e.metric.Better == loop.Higher {
+	if e.metric.Better == space.Higher {
 		best = "quantile_disc(_value, 0.99)"
 		worse = "<"
 		quantile = "0.01"
@@ -256,7 +258,7 @@ func (e *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) 
 	for f := range r.space.Factors {
 		columns += r.layout.levelSQL(&r.space.Factors[f]) + " AS " + r.levelColumn(f) + ", "
 	}
-	columns += queries.Text("evidence_columns", indexMapSQL(evidenceOrigins), loop.MicroUnits)
+	columns += queries.Text("evidence_columns", indexMapSQL(evidenceOrigins), evidence.MicroUnits)
 
 	outcomes, args := e.gradedQuery(r, columns)
 	loss := "loss"
@@ -267,10 +269,10 @@ func (e *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) 
 	// The summed values are integers, in micro-units, so that their sums do not depend on the order of rows.
 	values := []string{"coalesce(_failed, false)::BIGINT"}
 	if !e.omitLossColumn {
-		values = append(values, fmt.Sprintf("coalesce(round(%s * %d), 0)::BIGINT", loss, loop.MicroUnits))
+		values = append(values, fmt.Sprintf("coalesce(round(%s * %d), 0)::BIGINT", loss, evidence.MicroUnits))
 	}
 	if r.graded {
-		values = append(values, "_severity", fmt.Sprintf("round(_severity * _severity / %d)::BIGINT", loop.MicroUnits))
+		values = append(values, "_severity", fmt.Sprintf("round(_severity * _severity / %d)::BIGINT", evidence.MicroUnits))
 	}
 
 	// The codes of all factors are packed into a few integers.
@@ -296,17 +298,17 @@ func (e *evidenceEntry) gradedQuery(r *evidenceReader, columns string) (query st
 	return queries.Text("graded_outcomes", failed, severity, e.outcomesQuery(r, columns)), args
 }
 
-// severitySQL returns SQL for a row's failure severity, in micro-units: see loop.Learned. A graded metric scales
+// severitySQL returns SQL for a row's failure severity, in micro-units: see space.Learned. A graded metric scales
 // linearly from 0 at Best to 1 at Cap. If the two are equal, any worse value has severity 1.
 func (e *evidenceEntry) severitySQL() (expression string, args []any) {
 	switch l := &e.learned; {
 	case !l.Graded():
-		return "if(_failed, ?, 0)", []any{loop.MicroUnits}
-	case l.Best == l.Cap && l.Better == loop.Higher:
-		return "if(_value < ?, ?, 0)", []any{l.Best, loop.MicroUnits}
+		return "if(_failed, ?, 0)", []any{evidence.MicroUnits}
+	case l.Best == l.Cap && l.Better == space.Higher:
+		return "if(_value < ?, ?, 0)", []any{l.Best, evidence.MicroUnits}
 	case l.Best == l.Cap:
-		return "if(_value > ?, ?, 0)", []any{l.Best, loop.MicroUnits}
+		return "if(_value > ?, ?, 0)", []any{l.Best, evidence.MicroUnits}
 	default:
-		return "round(greatest(least((_value - ?) / ?, 1), 0) * ?)", []any{l.Best, l.Cap - l.Best, loop.MicroUnits}
+		return "round(greatest(least((_value - ?) / ?, 1), 0) * ?)", []any{l.Best, l.Cap - l.Best, evidence.MicroUnits}
 	}
 }

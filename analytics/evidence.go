@@ -16,12 +16,14 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/evidence"
+	loopspace "hone/loop/space"
 )
 
 // This file reads evidence: the outcomes from which a campaign decides its next round, counted by scenario. A query has
 // one entry for each model line that the campaign learns from (see entry.go, which builds the SQL). For speed with
 // millions of outcomes, DuckDB packs each row's scenario into a few 64-bit words (packedCodes), the result is copied
-// column by column into loop.EvidenceRows, and Go does the aggregation.
+// column by column into evidence.EvidenceRows, and Go does the aggregation.
 
 // Evidence aggregates the outcomes of the query's models, in canonical order. It also returns the sequence at which
 // they were read, which is at least q.AtLeast (C15). Codes are those of the space version that the query names. A query
@@ -87,11 +89,11 @@ type evidenceReader struct {
 	layout            *layout
 	space             *loop.Space
 	preaggregateRatio float64 // see View.preaggregateRatio
-	executor          loop.Executor
+	executor          evidence.Executor
 	codes             packedCodes
 	graded            bool // some entry measures how severe a failure is, so all rows have a severity
 	positions         bool // scores come with the positions of numeric values in their bins
-	rows              loop.EvidenceRows
+	rows              evidence.EvidenceRows
 	evidence          loop.Evidence
 	first             evidenceEntry // an objective reads only the first entry
 }
@@ -128,7 +130,7 @@ func (r *evidenceReader) readEntries(ctx context.Context, q *loop.EvidenceQuery)
 	r.first = entries[0]
 
 	// Find the metrics' ranges before any rows are read: one graded entry adds the severity columns to all.
-	var learned []loop.Learned
+	var learned []loopspace.Learned
 	for i := range entries {
 		if err := entries[i].findMetricRange(ctx, r); err != nil {
 			return err
@@ -139,7 +141,7 @@ func (r *evidenceReader) readEntries(ctx context.Context, q *loop.EvidenceQuery)
 
 	// Collect the rows of all entries, then aggregate them.
 	r.codes = planPacking(r.layout, r.space)
-	r.rows = loop.EvidenceRows{
+	r.rows = evidence.EvidenceRows{
 		Codes:   make([][]uint64, r.codes.numWords),
 		Places:  r.codes.places,
 		Sources: evidenceSources,
@@ -218,7 +220,7 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 		}
 
 		for i, weight := range weights {
-			r.rows.Kinds = append(r.rows.Kinds, loop.KindOf(from, ages[i], sources[i], origins[i], weight))
+			r.rows.Kinds = append(r.rows.Kinds, evidence.KindOf(from, ages[i], sources[i], origins[i], weight))
 		}
 		return nil
 	})
@@ -318,7 +320,7 @@ func (r *evidenceReader) readGenerationStats(ctx context.Context, q *loop.Eviden
 
 	type statsRow struct {
 		componentKey
-		loop.Made
+		evidence.Made
 	}
 	query := queries.Text("generation_stats", r.layout.schema)
 	rows, err := sqlfile.Scan[statsRow](r.conn.QueryContext(ctx, query,
@@ -342,7 +344,7 @@ func (r *evidenceReader) readGenerationStats(ctx context.Context, q *loop.Eviden
 // packedCodes describes how DuckDB bit-packs the codes of a space's factors into 64-bit words. A query returns one word
 // much faster than twenty columns.
 type packedCodes struct {
-	places   []loop.CodePlace
+	places   []evidence.CodePlace
 	numWords int // words per row; places has each factor's word and bit field
 	// nulls has, per factor, the number that encodes NULL. It follows the ENUM's values.
 	nulls []int
@@ -363,14 +365,14 @@ func planPacking(l *layout, space *loop.Space) packedCodes {
 	valueCounts := make([]int, len(space.Factors))
 	for f, factor := range space.Factors {
 		// The ENUM has the levels of all versions of the space, so its indices may differ from this version's codes.
-		codes := append(l.codes(space, f), loop.Unknown) // by ENUM index; the last stands for NULL
+		codes := append(l.codes(space, f), loopspace.Unknown) // by ENUM index; the last stands for NULL
 		levels := len(factor.Levels)
 		recoded := make([]uint64, len(codes))
 		same := true
 		for i, code := range codes {
 			number := int(code)
 			if !code.IsLevel() {
-				number = levels + int(code-loop.Absent)
+				number = levels + int(code-loopspace.Absent)
 			}
 			recoded[i] = uint64(number)
 			same = same && number == i
@@ -384,7 +386,7 @@ func planPacking(l *layout, space *loop.Space) packedCodes {
 		p.numberByEnumIndex = append(p.numberByEnumIndex, recoded)
 	}
 
-	p.places, p.numWords = loop.PlaceCodes(valueCounts)
+	p.places, p.numWords = evidence.PlaceCodes(valueCounts)
 	return p
 }
 

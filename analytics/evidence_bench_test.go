@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 var (
@@ -23,14 +24,14 @@ var (
 // factors or more, of 460,800 combinations: rows that all stand for themselves, rows in
 // clips of 40, and one frozen eval set that each version was judged by.
 func BenchmarkEvidence(b *testing.B) {
-	s := &loop.Space{Name: "bench", Version: 1, Tasks: []loop.Task{{Name: "pose", Metrics: []loop.Metric{{Name: "error", Better: loop.Lower}}}}}
+	s := &loop.Space{Name: "bench", Version: 1, Tasks: []space.Task{{Name: "pose", Metrics: []space.Metric{{Name: "error", Better: space.Lower}}}}}
 	all := []int{8, 6, 6, 5, 5, 4, 4, 4}
 	for len(all) < *evidenceFactors {
 		all = append(all, 5)
 	}
 
 	for f, levels := range all {
-		factor := loop.Factor{Name: fmt.Sprint("f", f), Kind: loop.Categorical}
+		factor := loop.Factor{Name: fmt.Sprint("f", f), Kind: space.Categorical}
 		for l := range levels {
 			factor.Levels = append(factor.Levels, loop.Level{Name: fmt.Sprint("l", l), Target: 1 / float64(levels)})
 		}

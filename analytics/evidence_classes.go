@@ -65,7 +65,7 @@ func (r *evidenceReader) readClasses(ctx context.Context, from uint8, entry evid
 // sumClassRows sums an entry's class rows, for each metric that they have.
 func (r *evidenceReader) sumClassRows(ctx context.Context, entry evidenceEntry) (map[string][]classSum, error) {
 	class := fmt.Sprintf("example[%d:] AS _class", len(aggregate.ClassPrefix)+1)
-	value := fmt.Sprintf("round(_value * %d)", loop.MicroUnits)
+	value := fmt.Sprintf("round(_value * %d)", evidence.MicroUnits)
 
 	byMetric := map[string][]classSum{}
 	for _, metric := range append(spaces.MetricNames(r.space, ""), loop.MetricLoss) {
@@ -92,7 +92,7 @@ func (r *evidenceReader) sumOutcomesByClass(
 	ctx context.Context, entry *evidenceEntry, quotaBy string,
 ) ([]classSum, error) {
 	quotaLevel := "NULL"
-	if f := r.space.Factor(quotaBy); f >= 0 && r.space.Factors[f].Kind != loop.Numeric {
+	if f := r.space.Factor(quotaBy); f >= 0 && r.space.Factors[f].Kind != spaces.Numeric {
 		quotaLevel = r.layout.levelSQL(&r.space.Factors[f])
 	}
 
@@ -103,8 +103,8 @@ func (r *evidenceReader) sumOutcomesByClass(
 }
 
 func (r *evidenceReader) sumByClass(ctx context.Context, term, outcomes string, args ...any) ([]classSum, error) {
-	probe := slices.Index(evidenceSources, loop.SourceProbe)
-	query := queries.Text("class_sums", term, outcomes, probe, loop.MaxLevels)
+	probe := slices.Index(evidenceSources, spaces.SourceProbe)
+	query := queries.Text("class_sums", term, outcomes, probe, spaces.MaxLevels)
 	return sqlfile.Scan[classSum](r.conn.QueryContext(ctx, query, args...))
 }
 
@@ -126,7 +126,7 @@ func (r *evidenceReader) addClasses(from uint8, metric string, sums []classSum, 
 	}
 
 	for level, rows := range results.Rows {
-		results.Values[level] /= float64(max(1, rows)) * loop.MicroUnits
+		results.Values[level] /= float64(max(1, rows)) * evidence.MicroUnits
 	}
 	r.evidence.Classes = append(r.evidence.Classes, results)
 }

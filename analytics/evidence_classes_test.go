@@ -8,18 +8,20 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 func TestEvidenceHasTheResultsByClass(t *testing.T) {
 	s := &loop.Space{Name: "parts", Version: 1}
 	s.Factors = []loop.Factor{{
 		Name:   "part",
-		Kind:   loop.Categorical,
+		Kind:   space.Categorical,
 		Levels: []loop.Level{{Name: "hex_nut", Target: .5}, {Name: "bolt", Target: .5}},
 	}}
-	s.Tasks = []loop.Task{{Name: "detect", Verdict: &loop.Criterion{Metric: "ap", WholeSet: true}}}
+	s.Tasks = []space.Task{{Name: "detect", Verdict: &space.Criterion{Metric: "ap", WholeSet: true}}}
 	for _, name := range []string{"ap", "iou", "recall"} {
-		s.Tasks[0].Metrics = append(s.Tasks[0].Metrics, loop.Metric{Name: name, Better: loop.Higher})
+		s.Tasks[0].Metrics = append(s.Tasks[0].Metrics, space.Metric{Name: name, Better: space.Higher})
 	}
 
 	none := math.NaN()
@@ -50,9 +52,9 @@ func TestEvidenceHasTheResultsByClass(t *testing.T) {
 	for _, c := range cases {
 		for i := range c.rows {
 			row := &c.rows[i]
-			row.Scenario = []loop.Code{loop.Unknown}
-			row.Origin = loop.Real
-			row.Source = loop.SourceTarget
+			row.Scenario = []loop.Code{space.Unknown}
+			row.Origin = evidence.Real
+			row.Source = space.SourceTarget
 			if row.Metrics == nil {
 				row.Metrics = []float64{none, none, none}
 			}

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -24,10 +26,10 @@ func measured() *loop.Space {
 	s := shapes()
 	s.Name = "measured"
 	half, two, seconds := .5, 2., 2e6
-	s.Tasks = []loop.Task{
-		{Name: "detect", Metrics: []loop.Metric{{Name: "iou", Better: loop.Higher, Fail: &half}, {Name: "score", Better: loop.Higher}}},
-		{Name: "pose", Metrics: []loop.Metric{{Name: "error", Unit: "mm", Better: loop.Lower}, {Name: "angle", Better: loop.Lower, Fail: &two},
-			{Name: "likelihood", Better: loop.Lower}, {Name: "constant", Better: loop.Lower}, {Name: "latency", Unit: "us", Better: loop.Lower, Fail: &seconds}}},
+	s.Tasks = []space.Task{
+		{Name: "detect", Metrics: []space.Metric{{Name: "iou", Better: space.Higher, Fail: &half}, {Name: "score", Better: space.Higher}}},
+		{Name: "pose", Metrics: []space.Metric{{Name: "error", Unit: "mm", Better: space.Lower}, {Name: "angle", Better: space.Lower, Fail: &two},
+			{Name: "likelihood", Better: space.Lower}, {Name: "constant", Better: space.Lower}, {Name: "latency", Unit: "us", Better: space.Lower, Fail: &seconds}}},
 	}
 	return s
 }
@@ -47,21 +49,21 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 	}
 
 	metrics := s.Metrics()
-	var learned []loop.Learned
+	var learned []space.Learned
 	var rows [][]naiveRow
 	for from := range learn {
-		l := loop.Learned{ModelLine: learn[from].ModelLine, EvalSet: learn[from].EvalSet, Task: learn[from].Task, Metric: learn[from].Metric, Importance: learn[from].Importance}
-		at := slices.IndexFunc(metrics, func(m loop.Metric) bool { return m.Name == l.Metric })
+		l := space.Learned{ModelLine: learn[from].ModelLine, EvalSet: learn[from].EvalSet, Task: learn[from].Task, Metric: learn[from].Metric, Importance: learn[from].Importance}
+		at := slices.IndexFunc(metrics, func(m space.Metric) bool { return m.Name == l.Metric })
 		if at >= 0 {
 			l.Unit, l.Better = metrics[at].Unit, metrics[at].Better
 		} else if l.Metric != "" {
-			l.Better = loop.Lower
+			l.Better = space.Lower
 		}
 
 		var all []naiveRow
 		for _, p := range posts {
 			for _, r := range p.Rows {
-				if r.Source != loop.SourceTarget && r.Source != loop.SourceMixture && r.Source != loop.SourceProbe {
+				if r.Source != space.SourceTarget && r.Source != space.SourceMixture && r.Source != space.SourceProbe {
 					continue
 				}
 
@@ -69,7 +71,7 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 				if at >= 0 {
 					value = r.Metrics[at]
 				} else if r.HasLoss {
-					value = float64(r.Loss) / loop.MicroUnits
+					value = float64(r.Loss) / evidence.MicroUnits
 				}
 
 				if l.Metric != "" && math.IsNaN(value) {
@@ -77,7 +79,7 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 				}
 
 				measured := value
-				value = max(-loop.MaxMeasured, min(loop.MaxMeasured, value))
+				value = max(-evidence.MaxMeasured, min(evidence.MaxMeasured, value))
 				for _, m := range q.Models {
 					set, _, _ := strings.Cut(p.Post.EvalSet, "@")
 					if int(m.From) == from && m.ModelLine == p.Post.ModelLine && m.Version == p.Post.Version && (m.EvalSet == "" || m.EvalSet == set) && (m.Task == "" || m.Task == p.Post.Task) {
@@ -103,17 +105,17 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 
 			slices.Sort(values)
 			quantile := func(of []float64, q float64) float64 { return of[max(1, int(math.Ceil(q*float64(len(of)))))-1] }
-			if l.Best = quantile(values, .99); l.Better == loop.Lower {
+			if l.Best = quantile(values, .99); l.Better == space.Lower {
 				l.Best = min(0, quantile(values, .01))
 			}
 
 			for _, v := range values {
-				if l.Better == loop.Higher && v < l.Best || l.Better == loop.Lower && v > l.Best {
+				if l.Better == space.Higher && v < l.Best || l.Better == space.Lower && v > l.Best {
 					worse = append(worse, v)
 				}
 			}
 
-			if l.Cap = l.Best; len(worse) > 0 && l.Better == loop.Higher {
+			if l.Cap = l.Best; len(worse) > 0 && l.Better == space.Higher {
 				l.Cap = quantile(worse, .01)
 			} else if len(worse) > 0 {
 				l.Cap = quantile(worse, .99)
@@ -143,28 +145,28 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 		}
 
 		for _, r := range all {
-			line := loop.Line{Codes: r.Scenario, From: uint8(from), Age: r.age, Source: r.Source, Origin: r.Origin, Group: number[r.Group], Rows: 1}
-			if r.Source != loop.SourceTarget && r.Weight > 0 {
-				line.Weight = int64(max(1, min(1e12, math.Round(r.Weight*loop.MicroUnits))))
+			line := evidence.Line{Codes: r.Scenario, From: uint8(from), Age: r.age, Source: r.Source, Origin: r.Origin, Group: number[r.Group], Rows: 1}
+			if r.Source != space.SourceTarget && r.Weight > 0 {
+				line.Weight = int64(max(1, min(1e12, math.Round(r.Weight*evidence.MicroUnits))))
 			}
 
 			failed := !r.Correct
-			if at := slices.IndexFunc(metrics, func(m loop.Metric) bool { return m.Name == l.Metric }); at >= 0 && metrics[at].Fail != nil {
+			if at := slices.IndexFunc(metrics, func(m space.Metric) bool { return m.Name == l.Metric }); at >= 0 && metrics[at].Fail != nil {
 				failed = metrics[at].Fails(r.measured)
 			}
 			if failed {
 				line.Failures = 1
 			}
 			if !math.IsNaN(r.value) {
-				line.Loss = int64(math.Round(r.value * loop.MicroUnits))
+				line.Loss = int64(math.Round(r.value * evidence.MicroUnits))
 			}
 
 			severity := float64(line.Failures)
 			if l.Graded() {
 				severity = l.Severity(r.value)
 			}
-			line.Severity = int64(math.Round(severity * loop.MicroUnits))
-			line.Squares = int64(math.Round(float64(line.Severity*line.Severity) / loop.MicroUnits))
+			line.Severity = int64(math.Round(severity * evidence.MicroUnits))
+			line.Squares = int64(math.Round(float64(line.Severity*line.Severity) / evidence.MicroUnits))
 			e.Append(line)
 		}
 	}
@@ -186,8 +188,8 @@ func randomPosts(s *loop.Space, r *rand.Rand) (posts []loop.PostRows, void [][]u
 		void = append(void, nil)
 		for i := range 200 {
 			o := loop.Outcome{Example: fmt.Sprint(p, i), Group: fmt.Sprint(p, i), Correct: r.IntN(3) > 0, HasLoss: r.IntN(5) > 0,
-				Loss:   r.Int64N(2*loop.MaxLoss*loop.MicroUnits) - loop.MaxLoss*loop.MicroUnits,
-				Origin: loop.Origin(pick("real", "synthetic")), Source: loop.Source(pick("", "target", "mixture", "pinned", "probe"))}
+				Loss:   r.Int64N(2*loop.MaxLoss*evidence.MicroUnits) - loop.MaxLoss*evidence.MicroUnits,
+				Origin: evidence.Origin(pick("real", "synthetic")), Source: space.Source(pick("", "target", "mixture", "pinned", "probe"))}
 			if r.IntN(3) > 0 {
 				o.Group = fmt.Sprint("clip ", r.IntN(400))
 			}
@@ -196,13 +198,13 @@ func randomPosts(s *loop.Space, r *rand.Rand) (posts []loop.PostRows, void [][]u
 			}
 
 			for f := range s.Factors {
-				o.Scenario = append(o.Scenario, [...]loop.Code{0, 1, loop.Absent, loop.Unknown, loop.Code(r.IntN(len(s.Factors[f].Levels)))}[r.IntN(5)])
+				o.Scenario = append(o.Scenario, [...]loop.Code{0, 1, space.Absent, space.Unknown, loop.Code(r.IntN(len(s.Factors[f].Levels)))}[r.IntN(5)])
 			}
 
 			for _, m := range s.Metrics() {
 				value := math.NaN()
 				switch own := s.Task(post.Post.Task).Metrics; {
-				case !slices.ContainsFunc(own, func(o loop.Metric) bool { return o.Name == m.Name }) || r.IntN(6) == 0:
+				case !slices.ContainsFunc(own, func(o space.Metric) bool { return o.Name == m.Name }) || r.IntN(6) == 0:
 				case m.Name == "error": // heavy-tailed, and 14 thousand kilometres once in a while
 					if value = math.Exp(3 * r.NormFloat64()); r.IntN(300) == 0 {
 						value = 1.4e10
@@ -385,15 +387,15 @@ func TestEvidenceOfNewVersion(t *testing.T) {
 	w.addSpace(one)
 	post := loop.Post{ModelLine: "m", Version: "1"}
 	outcome := func(codes ...loop.Code) loop.Outcome {
-		return loop.Outcome{Example: fmt.Sprint(codes), Group: "g", Scenario: codes, Origin: loop.Real, Source: loop.SourceTarget}
+		return loop.Outcome{Example: fmt.Sprint(codes), Group: "g", Scenario: codes, Origin: evidence.Real, Source: space.SourceTarget}
 	}
-	w.addPart(loop.OutcomeParts, one.Name, w.outcomes(one, post, outcome(0, 0, 0, loop.Absent), outcome(2, 0, 0, loop.Absent)))
+	w.addPart(loop.OutcomeParts, one.Name, w.outcomes(one, post, outcome(0, 0, 0, space.Absent), outcome(2, 0, 0, space.Absent)))
 	two := shapes()
 	two.Version = 2
 	two.Factors[0].Levels = []loop.Level{{Name: "🙂", Target: .5}, {Name: `it's "low"`, Target: .5}} // "null" is gone, the others change places
-	two.Factors = append(two.Factors, loop.Factor{Name: "pose", Kind: loop.Categorical, Levels: []loop.Level{{Name: "p", Target: 1}}})
+	two.Factors = append(two.Factors, loop.Factor{Name: "pose", Kind: space.Categorical, Levels: []loop.Level{{Name: "p", Target: 1}}})
 	w.addSpace(two)
-	w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome(1, 0, 0, loop.Absent, 0)))
+	w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome(1, 0, 0, space.Absent, 0)))
 	v := w.run(t.TempDir())
 	e, _, err := v.Evidence(t.Context(), loop.EvidenceQuery{Space: "shapes", AtLeast: 4, Models: []loop.EvidenceModel{{ModelLine: "m", Version: "1"}}})
 	if err != nil {
@@ -403,7 +405,7 @@ func TestEvidenceOfNewVersion(t *testing.T) {
 	if err := e.Validate(two); err != nil {
 		t.Error(err)
 	}
-	want := [][]loop.Code{{1, 1, loop.Unknown}, {0, 0, 0}, {0, 0, 0}, {loop.Absent, loop.Absent, loop.Absent}, {0, loop.Unknown, loop.Unknown}}
+	want := [][]loop.Code{{1, 1, space.Unknown}, {0, 0, 0}, {0, 0, 0}, {space.Absent, space.Absent, space.Absent}, {0, space.Unknown, space.Unknown}}
 	if !slices.EqualFunc(e.Codes, want, slices.Equal[[]loop.Code]) {
 		t.Errorf("codes %v, want %v", e.Codes, want)
 	}
@@ -412,9 +414,9 @@ func TestEvidenceOfNewVersion(t *testing.T) {
 // A row counts for the bin in which its value lies, whatever the bins were called, and where
 // they ended, when it was posted; one without a value keeps the name that it was given.
 func TestEvidenceOfOtherBins(t *testing.T) {
-	for _, scale := range []loop.Scale{loop.Linear, loop.Circular} {
+	for _, scale := range []space.Scale{space.Linear, space.Circular} {
 		bins := func(version int, levels ...loop.Level) *loop.Space {
-			return &loop.Space{Name: "shapes", Version: version, Factors: []loop.Factor{{Name: "size", Kind: loop.Numeric, Scale: scale, Levels: levels}}}
+			return &loop.Space{Name: "shapes", Version: version, Factors: []loop.Factor{{Name: "size", Kind: space.Numeric, Scale: scale, Levels: levels}}}
 		}
 		one := bins(1, loop.Level{Name: "small", Target: .5, Low: 0, High: 1.5}, loop.Level{Name: "large", Target: .5, Low: 1.5, High: 10})
 		two := bins(2, loop.Level{Name: "small", Target: .5, Low: 0, High: 2}, loop.Level{Name: "[2,10)", Target: .5, Low: 2, High: 10})
@@ -422,18 +424,18 @@ func TestEvidenceOfOtherBins(t *testing.T) {
 		w.addSpace(one)
 		post := loop.Post{ModelLine: "m", Version: "1"}
 		outcome := func(code loop.Code) loop.Outcome {
-			return loop.Outcome{Example: "e", Group: "g", Scenario: []loop.Code{code}, Origin: loop.Real, Source: loop.SourceTarget}
+			return loop.Outcome{Example: "e", Group: "g", Scenario: []loop.Code{code}, Origin: evidence.Real, Source: space.SourceTarget}
 		}
 
 		// Their values are the lower edges.
-		w.addPart(loop.OutcomeParts, one.Name, w.outcomes(one, post, outcome(0), outcome(1), outcome(1), outcome(loop.Unknown)))
+		w.addPart(loop.OutcomeParts, one.Name, w.outcomes(one, post, outcome(0), outcome(1), outcome(1), outcome(space.Unknown)))
 		w.addSpace(two)
 		w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome(1)))
 
 		v := w.run(t.TempDir())
 		for version, want := range map[int]map[loop.Code]int64{
-			1: {0: 1, 1: 3, loop.Unknown: 1},
-			2: {0: 3, 1: 1, loop.Unknown: 1}, // 0 and twice 1.5 are small now
+			1: {0: 1, 1: 3, space.Unknown: 1},
+			2: {0: 3, 1: 1, space.Unknown: 1}, // 0 and twice 1.5 are small now
 		} {
 			e, _, err := v.Evidence(t.Context(), loop.EvidenceQuery{Space: "shapes", SpaceVersion: version, AtLeast: 4, Models: []loop.EvidenceModel{{ModelLine: "m", Version: "1"}}})
 			if err != nil {
@@ -456,7 +458,7 @@ func TestEvidenceFails(t *testing.T) {
 	w := newWorld(t)
 	w.addSpace(shapes())
 	w.addPart(loop.OutcomeParts, "shapes", w.outcomes(shapes(), loop.Post{ModelLine: "m", Version: "1"},
-		loop.Outcome{Example: "e", Scenario: []loop.Code{0, 0, 0, 0}, Origin: loop.Real, Source: loop.SourceTarget}))
+		loop.Outcome{Example: "e", Scenario: []loop.Code{0, 0, 0, 0}, Origin: evidence.Real, Source: space.SourceTarget}))
 	v := w.run(t.TempDir()).latest(w)
 	db := v.follower.store.db
 	if _, err := db.Exec("ALTER TABLE shapes.outcomes RENAME TO kept; CREATE VIEW shapes.outcomes AS SELECT * REPLACE (error(_source::VARCHAR) AS _source) FROM shapes.kept"); err != nil {

@@ -14,7 +14,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/sqlfile"
-	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // This file numbers the groups of an entry's outcomes without reading their long names. (Outcomes of one group, such as
@@ -86,7 +86,7 @@ const (
 )
 
 // partitionHashes is one pass of a parallel radix sort: count per chunk, compute the offsets, then scatter.
-func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
+func partitionHashes(hashes []uint64, executor evidence.Executor) *hashPartitions {
 	n := len(hashes)
 	p := &hashPartitions{hashes: make([]uint64, n), indices: make([]uint32, n)}
 
@@ -134,7 +134,7 @@ func (p *hashPartitions) partition(partition int) (hashes []uint64, indices []ui
 }
 
 // hasDuplicate reports whether any hash occurs more than once.
-func (p *hashPartitions) hasDuplicate(executor loop.Executor) bool {
+func (p *hashPartitions) hasDuplicate(executor evidence.Executor) bool {
 	var found atomic.Bool
 	executor(numPartitions, func(partition int) {
 		hashes, _ := p.partition(partition)
@@ -152,7 +152,7 @@ func (p *hashPartitions) hasDuplicate(executor loop.Executor) bool {
 }
 
 // numbers returns, for each hash in the original order, its 1-based position in list, or 0 if it is not in list.
-func (p *hashPartitions) numbers(list []uint64, executor loop.Executor) []uint32 {
+func (p *hashPartitions) numbers(list []uint64, executor evidence.Executor) []uint32 {
 	numbers := make([]uint32, len(p.hashes))
 	listed := partitionHashes(list, executor)
 

@@ -19,6 +19,7 @@ import (
 	"hone/internal/duck"
 	"hone/internal/lists"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // fingerprintPage is one page of [View.Fingerprints]. Fingerprints are read about once, and would be two fifths of the
@@ -64,7 +65,7 @@ func (p *fingerprintPage) add(b arrow.RecordBatch) error {
 	}
 
 	for i := range int(b.NumRows()) {
-		domain, ok := loop.ParseDomain(split.Value(i))
+		domain, ok := loopsample.ParseDomain(split.Value(i))
 		if !ok {
 			return fmt.Errorf("%q is not a split", split.Value(i))
 		}
@@ -153,7 +154,7 @@ func (p *fingerprintPage) complete(row wantedRow, b arrow.RecordBatch, i int) (e
 	}
 
 	sample := &p.samples[row.sample]
-	sample.Digest, err = loop.ParseDigest(digests.Value(i))
+	sample.Digest, err = loopsample.ParseDigest(digests.Value(i))
 	if err != nil {
 		return err
 	}

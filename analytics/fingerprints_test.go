@@ -14,13 +14,15 @@ import (
 	"testing"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 )
 
 // fingerprinted writes a part whose samples have their key as their fingerprint.
 func (w *world) fingerprinted(s *loop.Space, campaign string, names []loop.Name) loop.Object {
 	var values [][]driver.Value
 	for _, n := range names {
-		r := sample(campaign, n, 0, 0, 0, loop.Absent)
+		r := sample(campaign, n, 0, 0, 0, space.Absent)
 		row := []driver.Value{r.Digest.String(), campaign, int32(n.Round), int32(n.Component), n.Domain.String(), int64(n.Index),
 			int32(n.Attempt), r.Seed, r.Weight, "ann", r.Generator, 2.5, r.Address.Key, r.Address.Offset, r.Address.Length, nil, []byte(n.Key())}
 		values = append(values, append(row, factorValues(s, r.Scenario)...))
@@ -36,7 +38,7 @@ func TestFingerprintsC28(t *testing.T) {
 
 	var ordered []loop.Name
 	for round := 1; round <= 2; round++ {
-		for _, domain := range []loop.Domain{loop.Evaluation, loop.Train} {
+		for _, domain := range []loopsample.Domain{loopsample.Evaluation, loopsample.Train} {
 			for i := range 20 { // by attempt, component and index
 				ordered = append(ordered, loop.Name{Round: round, Domain: domain, Attempt: i / 10, Component: i / 5 % 2 * 10, Index: uint64(i%5*3 + i/10)})
 			}
@@ -48,7 +50,7 @@ func TestFingerprintsC28(t *testing.T) {
 	first := w.addPart(loop.SampleParts, s.Name, w.fingerprinted(s, "c", shuffled[:30]), 0)
 	second := w.addPart(loop.SampleParts, s.Name, w.fingerprinted(s, "c", shuffled[30:]))
 	w.addPart(loop.SampleParts, s.Name, w.fingerprinted(s, "other", shuffled))
-	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: 99}, 0, 0, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: 99}, 0, 0, 0, space.Absent)))
 
 	merged := w.compact(first, second)
 	v := w.run(t.TempDir()).latest(w)

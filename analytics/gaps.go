@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"hone/api"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 // gapsView is in the schema of each space. It compares each slice's share of deployment, of training and of evaluation.
@@ -53,7 +53,7 @@ const gapAbsent, gapUnreported = 65534, 65535
 
 // gapsDDL returns the statement that creates the view gaps. A row of samples, outcomes or observations counts for each
 // of its levels and each pair of them. The denominators of the shares follow from these counts as in
-// [loop.PresenceAmong].
+// [space.PresenceAmong].
 //
 // To group by slice, the view packs each slice into one integer, its key:
 //
@@ -88,7 +88,7 @@ func (l *layout) gapsDDL() string {
 		alias := fmt.Sprintf("f%d", len(factors))
 		level := l.levelSQL(f)
 		levelCode := fmt.Sprintf("CASE WHEN %s = %s THEN %d ELSE enum_code(%[1]s) END",
-			level, literal(loop.AbsentName), gapAbsent)
+			level, literal(space.AbsentName), gapAbsent)
 		if f.When != nil { // a conditional factor is present if its parent is known and it is not marked absent
 			levelCode = fmt.Sprintf("coalesce(%s, CASE WHEN %s IS NOT NULL THEN %d END)",
 				levelCode, l.levelSQL(&l.current.Factors[f.When.Factor]), gapUnreported)

@@ -130,7 +130,7 @@ FROM named
 }
 
 -- name: gap_denominator(reported, absent, unreported)
--- The total of a column over the slices of one factor or pair of factors, as in loop.PresenceAmong. Rows that lack the
+-- The total of a column over the slices of one factor or pair of factors, as in space.PresenceAmong. Rows that lack the
 -- factor count in proportion to the share of the other rows that report a level.
 -- example: reported = 1
 -- example: absent = 2

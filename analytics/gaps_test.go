@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // For each level and pair of levels, the view gaps has the share in deployment, the share of a campaign's samples, and
@@ -33,7 +34,7 @@ func TestGaps(t *testing.T) {
 	space := *w.changes[0].Space
 	w.mu.Unlock()
 
-	space.Version, space.Risks = 2, []loop.Risk{{Slice: loop.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}, Weight: 3}}
+	space.Version, space.Risks = 2, []loopspace.Risk{{Slice: loop.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}, Weight: 3}}
 	w.addSpace(&space)
 	v.latest(w)
 	ask(`SELECT slice, round(deployment, 2), round(cost, 1) FROM parts.gaps ORDER BY cost DESC LIMIT 3`,

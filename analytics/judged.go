@@ -16,6 +16,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // This file decides which outcomes count for a campaign, and which of them are failures. Several campaigns may learn
@@ -50,7 +51,7 @@ func (l *layout) examinedDDL() string {
 		return "outcomes." + ident(c.selectExpr) + " AS " + ident(c.name)
 	})
 	return queries.Text("create_examined",
-		l.schema, loop.Lower, metricValue, countedSources, sqlList(outcomeColumns), l.space)
+		l.schema, loopspace.Lower, metricValue, countedSources, sqlList(outcomeColumns), l.space)
 }
 
 // outcomeColumnsAfter returns the columns of outcomes for a view that starts with the columns leading. A factor, label
@@ -93,7 +94,7 @@ func (b *batch) storeLearnFrom(
 func learnFromValues(campaign string, space *loop.Space, entries []loop.LearnFrom) string {
 	rows := make([]string, len(entries))
 	for i, entry := range entries {
-		var failing loop.Metric // stays empty unless the metric has a threshold
+		var failing loopspace.Metric // stays empty unless the metric has a threshold
 		for _, metric := range space.Metrics() {
 			if metric.Name == entry.Metric && metric.Fail != nil {
 				failing = metric

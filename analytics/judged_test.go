@@ -9,13 +9,16 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/evidence"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 )
 
 // round opens the round of a campaign that learns from these.
 func (w *world) round(s *loop.Space, campaign string, number int, learn ...loop.LearnFrom) {
 	w.t.Helper()
 	w.add(loop.Change{Learn: &learn, Round: &loop.DecidedRound{Space: s.Name, Policy: "p", Round: loop.Round{Campaign: campaign, Number: number, SpaceVersion: s.Version,
-		Components: []loop.Component{{Domain: loop.Evaluation, Number: 0, Quota: 4, Source: loop.SourceTarget}}}}})
+		Components: []space.Component{{Domain: loopsample.Evaluation, Number: 0, Quota: 4, Source: space.SourceTarget}}}}})
 }
 
 // evaluated posts outcomes of a model version on a set: so many, of which so many failed.
@@ -23,7 +26,7 @@ func (w *world) evaluated(s *loop.Space, line, version, set string, rows, failed
 	w.t.Helper()
 	var all []loop.Outcome
 	for i := range rows {
-		o := loop.Outcome{Example: fmt.Sprint(set, i), Group: fmt.Sprint(set, i), Correct: i >= failed, Origin: loop.Synthetic, Source: loop.SourceTarget, Scenario: make([]loop.Code, len(s.Factors))}
+		o := loop.Outcome{Example: fmt.Sprint(set, i), Group: fmt.Sprint(set, i), Correct: i >= failed, Origin: evidence.Synthetic, Source: space.SourceTarget, Scenario: make([]loop.Code, len(s.Factors))}
 		for range s.Metrics() {
 			o.Metrics = append(o.Metrics, float64(i)/float64(rows))
 		}
@@ -148,7 +151,7 @@ func TestJudgedByPrograms(t *testing.T) {
 	train := func(campaign string, round int, rows ...uint64) {
 		var samples []loop.SampleRow
 		for _, i := range rows {
-			samples = append(samples, sample(campaign, loop.Name{Round: round, Index: i}, 0, 0, 0, loop.Absent))
+			samples = append(samples, sample(campaign, loop.Name{Round: round, Index: i}, 0, 0, 0, space.Absent))
 		}
 		w.addPart(loop.SampleParts, s.Name, w.samples(s, samples...))
 	}

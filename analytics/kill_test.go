@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -58,7 +59,7 @@ func TestKilled(t *testing.T) {
 	for p := range uint64(parts) {
 		var samples []loop.SampleRow
 		for i := range uint64(rows) {
-			samples = append(samples, sample("c", loop.Name{Round: 1, Index: p*rows + i}, 0, 0, 0, loop.Absent))
+			samples = append(samples, sample("c", loop.Name{Round: 1, Index: p*rows + i}, 0, 0, 0, space.Absent))
 		}
 		reference := w.addPart(loop.SampleParts, s.Name, w.samples(s, samples...))
 		w.add(loop.Change{Void: &loop.Void{Reference: reference, Rows: []uint32{7}}})

@@ -14,6 +14,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file maps a space, across all its versions, to SQL columns. One table holds the rows of every version, so its
@@ -85,7 +86,7 @@ func (c *column) valueColumn() string {
 
 // enumType is the SQL type of the column that holds the level.
 func (c *column) enumType() string {
-	return enum(append(slices.Clone(c.levels), loop.AbsentName))
+	return enum(append(slices.Clone(c.levels), space.AbsentName))
 }
 
 // withVersion returns the layout after adding a version: that version's factors and levels in its order, then those of
@@ -106,8 +107,8 @@ func (l *layout) withVersion(s *loop.Space) *layout {
 		}
 		next.columns = append(next.columns, l.mergedFactor(column{
 			name:      c.Name,
-			numeric:   c.Kind == loop.Numeric,
-			hasValues: c.Kind == loop.Numeric,
+			numeric:   c.Kind == space.Numeric,
+			hasValues: c.Kind == space.Numeric,
 			levels:    slices.Clone(c.Levels),
 		}, was))
 	}
@@ -325,7 +326,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 	// sameBins reports whether version s has f's bins, or does not have the factor as a numeric one.
 	sameBins := func(s *loop.Space) bool {
 		i := slices.IndexFunc(s.Factors, func(other loop.Factor) bool {
-			return l.storageColumn(other.Name) == c && other.Kind == loop.Numeric
+			return l.storageColumn(other.Name) == c && other.Kind == space.Numeric
 		})
 		return i < 0 || slices.EqualFunc(s.Factors[i].Levels, f.Levels, func(a, b loop.Level) bool {
 			return a.Name == b.Name && a.Low == b.Low && a.High == b.High
@@ -343,14 +344,14 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 		rebinned = rebinned || !sameBins(s)
 	}
 
-	if f.Kind != loop.Numeric || !c.hasValues || !rebinned {
+	if f.Kind != space.Numeric || !c.hasValues || !rebinned {
 		return level
 	}
 
 	// Bin the value by f's bounds. A row without a value keeps its stored level.
 	value := ident(c.valueColumn())
 	number := func(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) + "::DOUBLE" }
-	if f.Scale == loop.Circular { // as loop.Factor.Wrap
+	if f.Scale == space.Circular { // as loop.Factor.Wrap
 		low := number(f.Levels[0].Low)
 		period := number(f.Levels[len(f.Levels)-1].High - f.Levels[0].Low)
 		value = "(" + value + " - " + period + " * floor((" + value + " - " + low + ") / " + period + "))"
@@ -399,12 +400,12 @@ func (l *layout) codes(s *loop.Space, factor int) []loop.Code {
 	for i, name := range c.levels {
 		code, ok := codeByName[cmp.Or(renamed[name], name)]
 		if !ok {
-			code = loop.Unknown
+			code = space.Unknown
 		}
 		codes[i] = code
 	}
 
-	codes[len(c.levels)] = loop.Absent
+	codes[len(c.levels)] = space.Absent
 	return codes
 }
 
@@ -439,7 +440,7 @@ const maxLabelBytes = 16 << 20
 
 // labelSize estimates the length of a label's expression, in bytes. Each condition (see inSetSQL) takes one byte per
 // level for its bitmap, and an allowance of 128 for the SQL around it.
-func (l *layout) labelSize(d *loop.Derived) int {
+func (l *layout) labelSize(d *space.Derived) int {
 	bytes := 0
 	for _, r := range d.Rules {
 		for _, set := range r.When {
@@ -464,11 +465,11 @@ const conditionCopies = 5
 //	false  true               y
 //	NULL   false  x, x        x
 //	NULL   true   x, y        NULL
-func (l *layout) labelSQL(d *loop.Derived) string {
+func (l *layout) labelSQL(d *space.Derived) string {
 	var firstMatch strings.Builder
 	var levels, mayMatch, mustMatch []string
 	for _, r := range d.Rules {
-		sets := lists.Map(r.When, func(set loop.LevelSet) string { return "(" + l.inSetSQL(set) + ")" })
+		sets := lists.Map(r.When, func(set space.LevelSet) string { return "(" + l.inSetSQL(set) + ")" })
 		condition := strings.Join(sets, " AND ")
 		level := literal(d.Levels[r.Level])
 		fmt.Fprintf(&firstMatch, " WHEN %s THEN %s WHEN (%s) IS NULL THEN NULL", condition, level, condition)
@@ -490,7 +491,7 @@ func (l *layout) labelSQL(d *loop.Derived) string {
 // inSetSQL returns SQL that tests whether a factor has one of a set's levels. It is NULL if the level is unknown or not
 // in the current version. It uses a bitmap lookup, because a comparison with names takes time in proportion to their
 // number, which may be thousands.
-func (l *layout) inSetSQL(set loop.LevelSet) string {
+func (l *layout) inSetSQL(set space.LevelSet) string {
 	f := &l.current.Factors[set.Factor]
 	c := l.column(f.Name)
 	bits := bytes.Repeat([]byte{'0'}, len(c.levels)+1) // plus one for absent

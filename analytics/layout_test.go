@@ -13,11 +13,14 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	loopsample "hone/loop/sample"
+	loopspace "hone/loop/space"
 	"hone/tests/long"
 )
 
 func outcome(example string, correct bool, metrics []float64, codes ...loop.Code) loop.Outcome {
-	return loop.Outcome{Example: example, Group: example, Scenario: codes, Correct: correct, Metrics: metrics, Origin: loop.Real, Source: loop.SourceTarget}
+	return loop.Outcome{Example: example, Group: example, Scenario: codes, Correct: correct, Metrics: metrics, Origin: evidence.Real, Source: loopspace.SourceTarget}
 }
 
 // Metrics are columns of the outcomes, over all versions: rows from before a
@@ -35,19 +38,19 @@ func TestMetrics(t *testing.T) {
 
 	two := shapes()
 	two.Version = 2
-	two.Tasks = []loop.Task{
-		{Name: "detect", Metrics: []loop.Metric{{Name: "iou", Better: loop.Higher}, {Name: "from", Better: loop.Lower}}},
-		{Name: "pose", Metrics: []loop.Metric{{Name: "mm", Better: loop.Lower}}},
+	two.Tasks = []loopspace.Task{
+		{Name: "detect", Metrics: []loopspace.Metric{{Name: "iou", Better: loopspace.Higher}, {Name: "from", Better: loopspace.Lower}}},
+		{Name: "pose", Metrics: []loopspace.Metric{{Name: "mm", Better: loopspace.Lower}}},
 	}
 	w.addSpace(two)
-	w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome("b", false, []float64{.1, nan, nan}, 0, 1, 0, loop.Absent), outcome("c", true, []float64{nan, -7e300, 0}, 1, 1, 0, loop.Absent)))
+	w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome("b", false, []float64{.1, nan, nan}, 0, 1, 0, loopspace.Absent), outcome("c", true, []float64{nan, -7e300, 0}, 1, 1, 0, loopspace.Absent)))
 	w.addPart(loop.OutcomeParts, two.Name, early) // written under version 1, and added once more
 
 	three := shapes()
 	three.Version = 3
-	three.Tasks = []loop.Task{{Name: "pose", Metrics: []loop.Metric{{Name: "from", Better: loop.Lower}, {Name: "new", Better: loop.Higher}}}}
+	three.Tasks = []loopspace.Task{{Name: "pose", Metrics: []loopspace.Metric{{Name: "from", Better: loopspace.Lower}, {Name: "new", Better: loopspace.Higher}}}}
 	w.addSpace(three)
-	w.addPart(loop.OutcomeParts, three.Name, w.outcomes(three, post, outcome("d", true, []float64{1, 2}, 0, 1, 0, loop.Absent)))
+	w.addPart(loop.OutcomeParts, three.Name, w.outcomes(three, post, outcome("d", true, []float64{1, 2}, 0, 1, 0, loopspace.Absent)))
 	query := `SELECT example, iou, "from", mm, new FROM shapes.outcomes ORDER BY _reference, example`
 	want := []string{"a|<nil>|<nil>|<nil>|<nil>", "b|0.1|<nil>|<nil>|<nil>", "c|<nil>|-7e+300|0|<nil>", "a|<nil>|<nil>|<nil>|<nil>", "d|<nil>|1|<nil>|2"}
 	equalLines(t, "followed", v.latest(w).table(query), want)
@@ -62,7 +65,7 @@ func TestNamesTakenOver(t *testing.T) {
 	long.Medium(t)
 	w := newWorld(t)
 	one := shapes()
-	one.Tasks = []loop.Task{{Name: "t", Metrics: []loop.Metric{{Name: "iou", Better: loop.Higher}}}}
+	one.Tasks = []loopspace.Task{{Name: "t", Metrics: []loopspace.Metric{{Name: "iou", Better: loopspace.Higher}}}}
 	w.addSpace(one)
 	v := w.run(t.TempDir())
 	post := loop.Post{ModelLine: "m", Version: "1"}
@@ -73,10 +76,10 @@ func TestNamesTakenOver(t *testing.T) {
 	// colour is a derived label.
 	two := shapes()
 	two.Version = 2
-	two.Factors[1] = loop.Factor{Name: "iou", Kind: loop.Categorical, Levels: []loop.Level{{Name: "good", Target: 1}}}
+	two.Factors[1] = loop.Factor{Name: "iou", Kind: loopspace.Categorical, Levels: []loop.Level{{Name: "good", Target: 1}}}
 	two.Factors = two.Factors[:3]
-	two.Tasks = []loop.Task{{Name: "t", Metrics: []loop.Metric{{Name: "Size", Better: loop.Lower}}}}
-	two.Derived = []loop.Derived{{Name: "glove_colour", Levels: []string{"none", "some"}, Rules: []loop.DerivedRule{{When: []loop.LevelSet{{Factor: 2, Levels: []int{1}}}, Level: 1}}}}
+	two.Tasks = []loopspace.Task{{Name: "t", Metrics: []loopspace.Metric{{Name: "Size", Better: loopspace.Lower}}}}
+	two.Derived = []loopspace.Derived{{Name: "glove_colour", Levels: []string{"none", "some"}, Rules: []loopspace.DerivedRule{{When: []loopspace.LevelSet{{Factor: 2, Levels: []int{1}}}, Level: 1}}}}
 	w.addSpace(two)
 	w.addPart(loop.OutcomeParts, two.Name, late)
 	w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome("c", true, []float64{12}, 0, 0, 0)))
@@ -97,7 +100,7 @@ func TestNamesTakenOver(t *testing.T) {
 // All names in generated SQL are quoted: SQL keywords, levels with quotes and emoji, and the maximum number of levels.
 func TestHostileSpace(t *testing.T) {
 	long.Large(t)
-	many := make([]loop.Level, loop.MaxLevels)
+	many := make([]loop.Level, loopspace.MaxLevels)
 	set := make([]int, 0, len(many))
 	for l := range many {
 		many[l] = loop.Level{Name: fmt.Sprintf(`l'%d"; 🙂`, l), Target: 1 / float64(len(many))}
@@ -109,13 +112,13 @@ func TestHostileSpace(t *testing.T) {
 	half := .5
 	space := &loop.Space{Name: "select", Version: 1,
 		Factors: []loop.Factor{
-			{Name: "select", Kind: loop.Categorical, Levels: many},
-			{Name: "from", Kind: loop.Numeric, Levels: []loop.Level{{Name: `$1 ?'--`, Target: 1, High: 1}}},
-			{Name: "where", Kind: loop.Categorical, When: &loop.LevelSet{Factor: 0, Levels: set}, Levels: []loop.Level{{Name: `\' OR 1=1 /*`, Target: 1}}},
+			{Name: "select", Kind: loopspace.Categorical, Levels: many},
+			{Name: "from", Kind: loopspace.Numeric, Levels: []loop.Level{{Name: `$1 ?'--`, Target: 1, High: 1}}},
+			{Name: "where", Kind: loopspace.Categorical, When: &loopspace.LevelSet{Factor: 0, Levels: set}, Levels: []loop.Level{{Name: `\' OR 1=1 /*`, Target: 1}}},
 		},
-		Tasks: []loop.Task{{Name: "table", Metrics: []loop.Metric{{Name: "order", Better: loop.Higher, Fail: &half}, {Name: "by", Better: loop.Lower}}}},
-		Derived: []loop.Derived{{Name: "group_by", Levels: []string{`it's "yes"`, "🙂; --"}, Otherwise: 1, Rules: []loop.DerivedRule{
-			{When: []loop.LevelSet{{Factor: 0, Levels: set}, {Factor: 1, Levels: []int{0}}}}}}},
+		Tasks: []loopspace.Task{{Name: "table", Metrics: []loopspace.Metric{{Name: "order", Better: loopspace.Higher, Fail: &half}, {Name: "by", Better: loopspace.Lower}}}},
+		Derived: []loopspace.Derived{{Name: "group_by", Levels: []string{`it's "yes"`, "🙂; --"}, Otherwise: 1, Rules: []loopspace.DerivedRule{
+			{When: []loopspace.LevelSet{{Factor: 0, Levels: set}, {Factor: 1, Levels: []int{0}}}}}}},
 	}
 
 	w := newWorld(t)
@@ -124,7 +127,7 @@ func TestHostileSpace(t *testing.T) {
 
 	var rows []loop.Outcome
 	for l := range loop.Code(len(many)) {
-		where := loop.Absent
+		where := loopspace.Absent
 		if l%3 == 0 {
 			where = 0
 		}
@@ -173,17 +176,17 @@ func TestLabelTooLong(t *testing.T) {
 	long.Medium(t)
 	space := shapes()
 	space.Factors[0].Levels = nil
-	for l := range loop.MaxLevels {
-		space.Factors[0].Levels = append(space.Factors[0].Levels, loop.Level{Name: fmt.Sprint(l), Target: 1. / loop.MaxLevels})
+	for l := range loopspace.MaxLevels {
+		space.Factors[0].Levels = append(space.Factors[0].Levels, loop.Level{Name: fmt.Sprint(l), Target: 1. / loopspace.MaxLevels})
 	}
 
-	long := loop.Derived{Name: "long", Levels: []string{"a", "b"}}
-	for range loop.MaxRules {
-		long.Rules = append(long.Rules, loop.DerivedRule{When: []loop.LevelSet{{Factor: 0, Levels: []int{7}}}})
+	long := loopspace.Derived{Name: "long", Levels: []string{"a", "b"}}
+	for range loopspace.MaxRules {
+		long.Rules = append(long.Rules, loopspace.DerivedRule{When: []loopspace.LevelSet{{Factor: 0, Levels: []int{7}}}})
 	}
 
 	short := space.Derived[0]
-	space.Derived = []loop.Derived{short, long}
+	space.Derived = []loopspace.Derived{short, long}
 	w := newWorld(t)
 	w.addSpace(space)
 	w.addPart(loop.SampleParts, space.Name, w.samples(space, sample("c", loop.Name{Round: 1}, 7, 0, 1, 1)))
@@ -200,30 +203,30 @@ func TestDerivedProperty(t *testing.T) {
 		version := func(number int) *loop.Space {
 			s := &loop.Space{Name: "s", Version: number}
 			for f := range draw("factors", 1, 4) {
-				factor := loop.Factor{Name: fmt.Sprint("f", f), Kind: rapid.SampledFrom([]loop.Kind{loop.Categorical, loop.Numeric}).Draw(rt, "kind")}
+				factor := loop.Factor{Name: fmt.Sprint("f", f), Kind: rapid.SampledFrom([]loopspace.Kind{loopspace.Categorical, loopspace.Numeric}).Draw(rt, "kind")}
 				first, n := draw("first level", 0, 2), draw("levels", 1, 4)
 				for l := range n {
 					level := loop.Level{Name: fmt.Sprintf("l'%d", first+l), Target: 1 / float64(n)}
-					if factor.Kind == loop.Numeric {
+					if factor.Kind == loopspace.Numeric {
 						level.Low, level.High = float64(first+l), float64(first+l+1)
 					}
 					factor.Levels = append(factor.Levels, level)
 				}
 
 				if f > 0 && rapid.Bool().Draw(rt, "conditional") {
-					factor.When = &loop.LevelSet{Factor: f - 1, Levels: []int{0}}
+					factor.When = &loopspace.LevelSet{Factor: f - 1, Levels: []int{0}}
 				}
 				s.Factors = append(s.Factors, factor)
 			}
 
 			for d := range draw("derived", 1, 3) {
-				label := loop.Derived{Name: fmt.Sprint("d", d), Levels: []string{"a'", "🙂", "c"}, Otherwise: draw("otherwise", 0, 2)}
+				label := loopspace.Derived{Name: fmt.Sprint("d", d), Levels: []string{"a'", "🙂", "c"}, Otherwise: draw("otherwise", 0, 2)}
 				for range draw("rules", 1, 4) {
-					rule := loop.DerivedRule{Level: draw("level", 0, 2)}
+					rule := loopspace.DerivedRule{Level: draw("level", 0, 2)}
 					for _, f := range rapid.SliceOfNDistinct(rapid.IntRange(0, len(s.Factors)-1), 1, len(s.Factors), rapid.ID[int]).Draw(rt, "sets") {
 						levels := rapid.SliceOfNDistinct(rapid.IntRange(0, len(s.Factors[f].Levels)-1), 1, -1, rapid.ID[int]).Draw(rt, "set")
 						slices.Sort(levels)
-						rule.When = append(rule.When, loop.LevelSet{Factor: f, Levels: levels})
+						rule.When = append(rule.When, loopspace.LevelSet{Factor: f, Levels: levels})
 					}
 					label.Rules = append(label.Rules, rule)
 				}
@@ -243,7 +246,7 @@ func TestDerivedProperty(t *testing.T) {
 			for i := range l.columns {
 				level := "NULL"
 				if levels := l.columns[i].levels; rapid.Bool().Draw(rt, "known") {
-					level = literal(rapid.SampledFrom(append(slices.Clone(levels), loop.AbsentName)).Draw(rt, "level"))
+					level = literal(rapid.SampledFrom(append(slices.Clone(levels), loopspace.AbsentName)).Draw(rt, "level"))
 				}
 				values = append(values, level)
 			}
@@ -296,17 +299,17 @@ func TestDerivedProperty(t *testing.T) {
 
 			codes := make([]loop.Code, len(current.Factors))
 			for f := range codes {
-				codes[f] = loop.Unknown
+				codes[f] = loopspace.Unknown
 				if at := current.Factors[f].Level(cells[f]); at >= 0 {
 					codes[f] = loop.Code(at)
-				} else if cells[f] == loop.AbsentName {
-					codes[f] = loop.Absent
+				} else if cells[f] == loopspace.AbsentName {
+					codes[f] = loopspace.Absent
 				}
 			}
 
 			for d, code := range current.Derive(codes) {
 				want := "NULL"
-				if code != loop.Unknown {
+				if code != loopspace.Unknown {
 					want = current.Derived[d].Levels[code]
 				}
 				if got := cells[len(codes)+d]; got != want {
@@ -329,13 +332,13 @@ func TestNamesLikeAliases(t *testing.T) {
 	s := &loop.Space{Name: "samples", Version: 1}
 	for _, name := range []string{"samples", "outcomes", "rounds", "components", "models", "listed", "key", "levels"} {
 		levels := []loop.Level{{Name: "a", Target: .5}, {Name: "b", Target: .5}}
-		s.Factors = append(s.Factors, loop.Factor{Name: name, Kind: loop.Categorical, Levels: levels})
+		s.Factors = append(s.Factors, loop.Factor{Name: name, Kind: loopspace.Categorical, Levels: levels})
 	}
 	w.addSpace(s)
 	w.round(s, "c", 1, loop.LearnFrom{ModelLine: "net"})
 
 	codes := slices.Repeat([]loop.Code{1}, len(s.Factors))
-	row := sample("c", loop.Name{Domain: loop.Evaluation, Round: 1}, codes...)
+	row := sample("c", loop.Name{Domain: loopsample.Evaluation, Round: 1}, codes...)
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, row))
 	w.evaluated(s, "net", "1", "c.eval@1", 4, 1)
 	v := w.run(t.TempDir()).latest(w)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -53,7 +54,7 @@ func TestWorkersInSQL(t *testing.T) {
 
 	var rows []loop.SampleRow
 	for i, worker := range []string{"bad", "good", "bad"} {
-		row := sample("c", loop.Name{Round: 1, Index: uint64(i)}, 0, 0, 0, loop.Absent)
+		row := sample("c", loop.Name{Round: 1, Index: uint64(i)}, 0, 0, 0, space.Absent)
 		row.Worker = worker
 		rows = append(rows, row)
 	}

@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 )
 
 // The cost of samples is counted exactly by slice, over the requested rounds only. Void rows do not count, and an
@@ -19,32 +22,32 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 	s := shapes()
 	w.addSpace(s)
 	post := loop.Post{ModelLine: "m", Version: "1"}
-	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, post, loop.Outcome{Example: "a", Group: "a", Scenario: []loop.Code{0, 0, 0, loop.Absent}, Origin: loop.Real, Source: loop.SourceTarget}))
+	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, post, loop.Outcome{Example: "a", Group: "a", Scenario: []loop.Code{0, 0, 0, space.Absent}, Origin: evidence.Real, Source: space.SourceTarget}))
 	slice := loop.Slice{{Factor: 0, Level: 1}}
 	q := loop.EvidenceQuery{Space: s.Name, Models: []loop.EvidenceModel{{ModelLine: "m", Version: "1"}}, Campaign: "c", FirstRound: 2, LastRound: 3,
 		// Component 1 is of the slice in every round and domain; it was split in two in
 		// round 3.
-		Sliced: []loop.Sliced{{Round: 2, Component: 1, Slice: slice}, {Round: 2, Domain: loop.Evaluation, Component: 1, Slice: slice},
+		Sliced: []loop.Sliced{{Round: 2, Component: 1, Slice: slice}, {Round: 2, Domain: loopsample.Evaluation, Component: 1, Slice: slice},
 			{Round: 3, Component: 1, Slice: slice}, {Round: 3, Component: 2, Slice: slice}}}
 
 	r := rand.New(rand.NewPCG(9, 10))
 	var samples []loop.SampleRow
 	var verdicts []loop.VerdictRow
 	var voidSamples, voidVerdicts []uint32
-	made, micros := map[string]*loop.Made{"": {}, "slice": {Slice: slice}}, map[string]int64{}
+	made, micros := map[string]*evidence.Made{"": {}, "slice": {Slice: slice}}, map[string]int64{}
 	for round := 1; round <= 4; round++ {
 		for _, campaign := range []string{"c", "other"} {
-			for _, domain := range []loop.Domain{loop.Train, loop.Evaluation} {
+			for _, domain := range []loopsample.Domain{loopsample.Train, loopsample.Evaluation} {
 				for component := range 3 {
 					for index := range uint64(20) {
 						counts, key := campaign == "c" && (round == 2 || round == 3), ""
-						if component == 1 && !(domain == loop.Evaluation && round == 3) || component == 2 && domain == loop.Train && round == 3 {
+						if component == 1 && !(domain == loopsample.Evaluation && round == 3) || component == 2 && domain == loopsample.Train && round == 3 {
 							key = "slice"
 						}
 
 						attempts := r.IntN(4)
 						for attempt := range attempts {
-							verdicts = append(verdicts, loop.VerdictRow{Campaign: campaign, Gate: "blank", Reason: "blank", Scenario: scenario(0, 0, 0, loop.Absent),
+							verdicts = append(verdicts, loop.VerdictRow{Campaign: campaign, Gate: "blank", Reason: "blank", Scenario: scenario(0, 0, 0, space.Absent),
 								Name: loop.Name{Domain: domain, Round: round, Component: component, Index: index, Attempt: attempt}})
 							if r.IntN(8) == 0 {
 								voidVerdicts = append(voidVerdicts, uint32(len(verdicts)-1))
@@ -61,7 +64,7 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 
 						accepted := attempts < 3
 						if accepted {
-							row := sample(campaign, loop.Name{Domain: domain, Round: round, Component: component, Index: index, Attempt: attempts}, 0, 0, 0, loop.Absent)
+							row := sample(campaign, loop.Name{Domain: domain, Round: round, Component: component, Index: index, Attempt: attempts}, 0, 0, 0, space.Absent)
 							row.Millis = 100 * r.Float64()
 							samples = append(samples, row)
 							if r.IntN(8) == 0 {
@@ -103,7 +106,7 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 			}
 		}
 
-		want := []loop.Made{*made[""], *made["slice"]}
+		want := []evidence.Made{*made[""], *made["slice"]}
 		if !reflect.DeepEqual(e.Made, want) {
 			t.Errorf("timed %v: %+v, want %+v", timed, e.Made, want)
 		}
@@ -115,7 +118,7 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 	// Of no model it is asked what samples took, and nothing else.
 	models := q.Models
 	q.Models = nil
-	if e, _, err := v.Evidence(t.Context(), q); err != nil || e.Len() != 0 || !reflect.DeepEqual(e.Made, []loop.Made{*made[""], *made["slice"]}) {
+	if e, _, err := v.Evidence(t.Context(), q); err != nil || e.Len() != 0 || !reflect.DeepEqual(e.Made, []evidence.Made{*made[""], *made["slice"]}) {
 		t.Errorf("of no model: %+v, %v", e, err)
 	}
 
@@ -136,13 +139,13 @@ func TestEvidenceOfOldVersion(t *testing.T) {
 	two.Version = 2
 	two.Factors[0].Levels = []loop.Level{{Name: "new", Target: .5}, {Name: "🙂", Target: .5}}
 	two.Derived = nil
-	two.Factors = append(two.Factors, loop.Factor{Name: "pose", Kind: loop.Categorical, Levels: []loop.Level{{Name: "p", Target: 1}}})
+	two.Factors = append(two.Factors, loop.Factor{Name: "pose", Kind: space.Categorical, Levels: []loop.Level{{Name: "p", Target: 1}}})
 	quarter := .25
 	two.Tasks[0].Metrics[0].Fail = &quarter
 	two.Tasks[1].Metrics = two.Tasks[1].Metrics[1:] // no error any more
 	post := loop.Post{ModelLine: "m", Version: "1", Task: "detect"}
 	outcome := func(s *loop.Space, iou float64, codes ...loop.Code) loop.Outcome {
-		o := loop.Outcome{Example: fmt.Sprint(codes, iou), Group: fmt.Sprint(codes, iou), Correct: true, Scenario: codes, Origin: loop.Real, Source: loop.SourceTarget}
+		o := loop.Outcome{Example: fmt.Sprint(codes, iou), Group: fmt.Sprint(codes, iou), Correct: true, Scenario: codes, Origin: evidence.Real, Source: space.SourceTarget}
 		for _, m := range s.Metrics() {
 			o.Metrics = append(o.Metrics, 7)
 			if m.Name == "iou" {
@@ -151,9 +154,9 @@ func TestEvidenceOfOldVersion(t *testing.T) {
 		}
 		return o
 	}
-	w.addPart(loop.OutcomeParts, one.Name, w.outcomes(one, post, outcome(one, .4, 2, 0, 0, loop.Absent)))
+	w.addPart(loop.OutcomeParts, one.Name, w.outcomes(one, post, outcome(one, .4, 2, 0, 0, space.Absent)))
 	w.addSpace(two)
-	w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome(two, .3, 1, 0, 0, loop.Absent, 0), outcome(two, .2, 0, 0, 0, loop.Absent, 0)))
+	w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome(two, .3, 1, 0, 0, space.Absent, 0), outcome(two, .2, 0, 0, 0, space.Absent, 0)))
 
 	v := w.run(t.TempDir())
 	for _, x := range []struct {
@@ -163,9 +166,9 @@ func TestEvidenceOfOldVersion(t *testing.T) {
 		codes    []loop.Code // of the first factor
 		failures int64
 	}{
-		{1, one, "iou", []loop.Code{1, 2, loop.Unknown}, 3},
-		{2, two, "iou", []loop.Code{0, 1, loop.Unknown}, 1},
-		{0, two, "iou", []loop.Code{0, 1, loop.Unknown}, 1},
+		{1, one, "iou", []loop.Code{1, 2, space.Unknown}, 3},
+		{2, two, "iou", []loop.Code{0, 1, space.Unknown}, 1},
+		{0, two, "iou", []loop.Code{0, 1, space.Unknown}, 1},
 		{1, one, "error", []loop.Code{2}, 0},
 	} {
 		e, _, err := v.Evidence(t.Context(), loop.EvidenceQuery{Space: one.Name, SpaceVersion: x.version, AtLeast: uint64(len(w.changes)),

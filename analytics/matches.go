@@ -12,6 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/correction"
+	loopspace "hone/loop/space"
 )
 
 // This file compares the rows of a post with the current results of their examples.
@@ -90,7 +91,7 @@ func (l *layout) readCurrentResults(
 			return err
 		}
 		for f := range codes {
-			r.scenario[f] = loop.Unknown
+			r.scenario[f] = loopspace.Unknown
 			if code, isKnown := r.codes[f].(int32); isKnown {
 				r.scenario[f] = codes[f][code]
 			}
@@ -104,12 +105,12 @@ func (l *layout) readCurrentResults(
 func (l *layout) resultSQL(space *loop.Space) string {
 	codes := lists.Map(space.Factors, func(f loop.Factor) string { return "enum_code(" + l.levelSQL(&f) + ")::INTEGER" })
 	values := lists.Map(space.Factors, func(f loop.Factor) string {
-		if f.Kind != loop.Numeric {
+		if f.Kind != loopspace.Numeric {
 			return "NULL::DOUBLE"
 		}
 		return ident(l.storageColumn(f.Name).valueColumn())
 	})
-	metrics := lists.Map(space.Metrics(), func(m loop.Metric) string { return ident(l.metric(m.Name).sqlName) })
+	metrics := lists.Map(space.Metrics(), func(m loopspace.Metric) string { return ident(l.metric(m.Name).sqlName) })
 	columns := lists.Map(comparedColumns, func(c loop.OutcomeColumn) string { return ident(l.builtinName(c.Name)) })
 	return sqlList(slices.Concat(codes, values, metrics, columns))
 }

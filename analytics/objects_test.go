@@ -8,13 +8,15 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // found are outcomes of objects in images, each named image/object; those that begin with !
 // were not found.
 func found(names ...string) (rows []loop.Outcome) {
 	for _, name := range names {
-		o := loop.Outcome{Correct: name[0] != '!', Scenario: []loop.Code{0, 0, 0, loop.Absent}, Origin: loop.Real, Source: loop.SourceTarget}
+		o := loop.Outcome{Correct: name[0] != '!', Scenario: []loop.Code{0, 0, 0, space.Absent}, Origin: evidence.Real, Source: space.SourceTarget}
 		if !o.Correct {
 			name = name[1:]
 		}

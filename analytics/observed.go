@@ -9,6 +9,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // observedView and driftView are in the schema of each space. A change of the target does not change their statements,
@@ -157,7 +158,7 @@ func (l *layout) usesDDL() string {
 		return queries.Text("requested_levels", f.Name, renameSQL("level", l.levelRenames(f)), l.space, literals(names))
 	})
 
-	return queries.Text("create_uses", l.schema, loop.AbsentName,
+	return queries.Text("create_uses", l.schema, space.AbsentName,
 		requested, count("samples", "split = 'train'"), count("outcomes", "true"))
 }
 
@@ -183,7 +184,7 @@ func (b *batch) insertTargets(ctx context.Context, s *loop.Space) error {
 // many factors to compute that.
 func (b *batch) insertRequested(ctx context.Context, r *loop.Round, s *loop.Space) error {
 	levels := s.EachLevel() // one slice for each level of each factor
-	sampler, err := loop.NewSampler(s, r)
+	sampler, err := space.NewSampler(s, r)
 	if err != nil {
 		return nil //nolint:nilerr // the view drift then lacks this round
 	}

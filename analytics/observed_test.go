@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
+	loopspace "hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -18,11 +20,11 @@ func TestObserved(t *testing.T) {
 	long.Medium(t)
 	w := newWorld(t)
 	space := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "day", Target: .75}}},
-		{Name: "distance", Kind: loop.Numeric, Levels: []loop.Level{{Name: "near", High: 1, Target: .5}, {Name: "far", Low: 1, High: 2, Target: .5}}},
+		{Name: "light", Kind: loopspace.Ordinal, Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "day", Target: .75}}},
+		{Name: "distance", Kind: loopspace.Numeric, Levels: []loop.Level{{Name: "near", High: 1, Target: .5}, {Name: "far", Low: 1, High: 2, Target: .5}}},
 	}}
 	w.addSpace(space)
-	const u = loop.Unknown
+	const u = loopspace.Unknown
 	row := func(source string, group any, count int64, weight float64, strange any, light loop.Code) []driver.Value {
 		return append([]driver.Value{source, nil, group, count, weight, int64(1e15), int64(2e15), strange}, factorValues(space, loop.Scenario{Codes: []loop.Code{light, u}, Fractions: []uint32{0, 0}})...)
 	}
@@ -45,10 +47,10 @@ func TestObserved(t *testing.T) {
 	}
 
 	// A round's requested shares are shown too, regardless of the samples that were generated.
-	half, all := loop.Marginal{1 << 31, 1 << 32}, loop.Marginal{1 << 32, 1 << 32}
+	half, all := loopspace.Marginal{1 << 31, 1 << 32}, loopspace.Marginal{1 << 32, 1 << 32}
 	w.add(loop.Change{Round: &loop.DecidedRound{Space: space.Name, Policy: "p", Round: loop.Round{Campaign: "c", Number: 1, SpaceVersion: 1, PolicyVersion: 1,
-		Base: []loop.Marginal{half, all}, Target: []loop.Marginal{half, all}, Components: []loop.Component{
-			{Domain: loop.Train, Over: loop.OverBase, Share: 1 << 31, Quota: 1000}, {Domain: loop.Train, Number: 1, Over: loop.OverBase, Slice: loop.Slice{{Level: 1}}, Share: 1 << 31, Quota: 3000}}}}})
+		Base: []loopspace.Marginal{half, all}, Target: []loopspace.Marginal{half, all}, Components: []loopspace.Component{
+			{Domain: loopsample.Train, Over: loopspace.OverBase, Share: 1 << 31, Quota: 1000}, {Domain: loopsample.Train, Number: 1, Over: loopspace.OverBase, Slice: loop.Slice{{Level: 1}}, Share: 1 << 31, Quota: 3000}}}}})
 	v.latest(w)
 
 	if got, want := asked(t, v, `SELECT level, requested, made FROM parts.drift ORDER BY ALL`), []string{
@@ -87,12 +89,12 @@ func TestGapsWhereLittleIsTold(t *testing.T) {
 	long.Large(t)
 	w := newWorld(t)
 	space := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{
-		{Name: "hidden", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "no", Target: .5}, {Name: "yes", Target: .5}}},
-		{Name: "side", Kind: loop.Categorical, When: &loop.LevelSet{Levels: []int{1}}, Levels: []loop.Level{{Name: "left", Target: .5}, {Name: "right", Target: .5}}},
+		{Name: "hidden", Kind: loopspace.Ordinal, Levels: []loop.Level{{Name: "no", Target: .5}, {Name: "yes", Target: .5}}},
+		{Name: "side", Kind: loopspace.Categorical, When: &loopspace.LevelSet{Levels: []int{1}}, Levels: []loop.Level{{Name: "left", Target: .5}, {Name: "right", Target: .5}}},
 	}}
 	w.addSpace(space)
 	var made []loop.SampleRow
-	for i, codes := range [][]loop.Code{{0, loop.Absent}, {0, loop.Absent}, {1, 0}, {1, 1}} {
+	for i, codes := range [][]loop.Code{{0, loopspace.Absent}, {0, loopspace.Absent}, {1, 0}, {1, 1}} {
 		made = append(made, sample("c", loop.Name{Round: 1, Index: uint64(i)}, codes...))
 	}
 
@@ -106,9 +108,9 @@ func TestGapsWhereLittleIsTold(t *testing.T) {
 		row  []driver.Value
 		want string
 	}{
-		{row(1000, 0, loop.Absent), "left|0|1000"},
-		{row(1000, 1, loop.Unknown), "left|0|0"}, // nothing is known of the side by now
-		{row(100, 1, 0), "left|100|190.9"},       // a hundred of 1,100 that have one: so as much counts of those that have none
+		{row(1000, 0, loopspace.Absent), "left|0|1000"},
+		{row(1000, 1, loopspace.Unknown), "left|0|0"}, // nothing is known of the side by now
+		{row(100, 1, 0), "left|100|190.9"},            // a hundred of 1,100 that have one: so as much counts of those that have none
 	} {
 		w.addPart(loop.ObservationParts, space.Name, w.parquet(columns, [][]driver.Value{c.row}))
 		v.latest(w)

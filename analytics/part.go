@@ -16,6 +16,7 @@ import (
 	"hone/internal/fault"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file loads parts (Parquet files of the lake) into the view's tables. batch.addPart fetches and checks each part,
@@ -325,7 +326,7 @@ func (group *insertGroup) insertSQL(l *layout) (string, error) {
 // the space may lack the factor, have it under a former name, or store it as another kind.
 func (m *columnMapping) addFactor(factor *column, columnTypes map[string]string) {
 	for _, factorName := range slices.Concat([]string{factor.name}, factor.formerNames) {
-		name := strings.ToLower(loop.PartColumn(factorName))
+		name := strings.ToLower(space.PartColumn(factorName))
 		binColumn := name + levelSuffix
 
 		// A numeric factor has two columns in a part, its values and its bins. Any other has one, of strings.

@@ -13,6 +13,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/correction"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // A job was killed after three examples, and started again in another order: the last row
@@ -24,7 +26,7 @@ func TestPostedFindsWhatWasPostedAgain(t *testing.T) {
 	post := loop.Post{Space: "shapes", ModelLine: "net", Version: "1", EvalSet: "field@1"}
 	rows := func(light loop.Code, examples ...int) (all []loop.Outcome) {
 		for _, e := range examples {
-			all = append(all, loop.Outcome{Example: fmt.Sprint("e", e), Group: "g", Scenario: []loop.Code{light, 0, 0, loop.Absent}, Origin: loop.Real, Source: loop.SourceTarget})
+			all = append(all, loop.Outcome{Example: fmt.Sprint("e", e), Group: "g", Scenario: []loop.Code{light, 0, 0, space.Absent}, Origin: evidence.Real, Source: space.SourceTarget})
 		}
 		return all
 	}

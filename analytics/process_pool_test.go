@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -56,7 +57,7 @@ func TestTheNextQueryReusesTheProcessWithoutItsTemporaryTables(t *testing.T) {
 
 func TestAnIdleProcessDoesNotHideNewRows(t *testing.T) {
 	w, v, _ := viewWithIdleProcess(t.Context(), t)
-	w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent)))
 
 	if got := mustQuery(t.Context(), v.latest(w), "SELECT count(*) FROM shapes.samples"); got != "[[1]]" {
 		t.Errorf("got %s samples, want 1", got)

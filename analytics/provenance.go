@@ -11,6 +11,7 @@ import (
 
 	"hone/internal/sqlfile"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // selectionQuery returns a query for a selection's samples, and its arguments.
@@ -45,7 +46,7 @@ func (v *View) SharedSamples(ctx context.Context, s loop.Selection, begin func()
 		query := queries.Text("shared_samples", selected, loop.EvaluationSet(""), l.schema)
 
 		begin()
-		return eachRow(ctx, conn, query, append(args, s.Domain == loop.Train), func(rows *sql.Rows) error {
+		return eachRow(ctx, conn, query, append(args, s.Domain == loopsample.Train), func(rows *sql.Rows) error {
 			var sample loop.SharedSample
 			if err := rows.Scan(&sample.Place.Round, &sample.Place.Component,
 				&sample.Place.Index, &sample.With); err != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // The factors are named like aliases that the query once had. In SQL, a column takes precedence over an alias.
@@ -20,7 +21,7 @@ func TestMadeRunsIgnoreTheNamesOfFactors(t *testing.T) {
 
 	var rows []loop.SampleRow
 	for index, generator := range []string{"shapes@1", "shapes@1", "shapes@2", "shapes@1"} {
-		row := sample("c", loop.Name{Round: 1, Index: uint64(index)}, 0, 0, 0, loop.Absent)
+		row := sample("c", loop.Name{Round: 1, Index: uint64(index)}, 0, 0, 0, space.Absent)
 		row.Generator = generator
 		rows = append(rows, row)
 	}

@@ -25,6 +25,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // TestEveryQueryPrepares parses and binds every query in the module's .sql files (see package sqlfile), and checks the
@@ -273,16 +274,16 @@ func exampleDatabase(t *testing.T) *sql.Conn {
 		Name:    "s",
 		Version: 1,
 		Factors: []loop.Factor{
-			{Name: "weather", Kind: loop.Categorical, Levels: []loop.Level{
+			{Name: "weather", Kind: space.Categorical, Levels: []loop.Level{
 				{Name: "clear", Target: .5},
 				{Name: "fog", Target: .5},
 			}},
-			{Name: "size", Kind: loop.Numeric, Levels: []loop.Level{
+			{Name: "size", Kind: space.Numeric, Levels: []loop.Level{
 				{Name: "small", Target: .5, Low: 0, High: 1},
 				{Name: "large", Target: .5, Low: 1, High: 2},
 			}},
 		},
-		Tasks: []loop.Task{{Name: "detect", Metrics: []loop.Metric{{Name: "iou", Better: loop.Higher}}}},
+		Tasks: []space.Task{{Name: "detect", Metrics: []space.Metric{{Name: "iou", Better: space.Higher}}}},
 	}
 	must(space.Validate())
 

@@ -84,7 +84,7 @@ func appendCounts(recent *space.RecentObservations, f *loop.Factor, values []rec
 	counts := make([]float64, len(f.Levels))
 	for _, v := range values {
 		level := f.Held(v.Value)
-		if level < 0 && f.Assets != nil && v.Value != loop.AbsentName {
+		if level < 0 && f.Assets != nil && v.Value != space.AbsentName {
 			level = f.Level(space.OtherAssets)
 		}
 		if level < 0 {

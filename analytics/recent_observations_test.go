@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -43,13 +44,13 @@ func TestRecentObservationsHalveWithEachDay(t *testing.T) {
 	spaces := map[string]*loop.Space{}
 	for name, c := range cases {
 		levels := []loop.Level{{Name: "near", High: 1, Target: .5}, {Name: "far", Low: 1, High: 2, Target: .5}}
-		s := &loop.Space{Name: name, Version: 1, Factors: []loop.Factor{{Name: "x", Kind: loop.Numeric, Levels: levels}}}
+		s := &loop.Space{Name: name, Version: 1, Factors: []loop.Factor{{Name: "x", Kind: space.Numeric, Levels: levels}}}
 		spaces[name] = s
 		w.addSpace(s)
 
 		var rows [][]driver.Value
 		for _, p := range c.posts {
-			scenario := loop.Scenario{Codes: []loop.Code{loop.Unknown}, Fractions: []uint32{0}}
+			scenario := loop.Scenario{Codes: []loop.Code{space.Unknown}, Fractions: []uint32{0}}
 			var newValues any = `{"x":"` + p.value + `"}`
 			if level := s.Factors[0].Level(p.value); level >= 0 {
 				scenario.Codes[0] = loop.Code(level)
@@ -85,10 +86,10 @@ func TestRecentObservationsHalveWithEachDay(t *testing.T) {
 }
 
 func TestRecentObservationsOfUnnamedAssetsCountAsOther(t *testing.T) {
-	factor := &loop.Factor{Assets: &loop.AssetQuery{}, Levels: []loop.Level{{Name: "bolt"}, {Name: "other"}}}
-	values := []recentValue{{Value: "bolt", Items: 1}, {Value: "nut", Items: 2}, {Value: loop.AbsentName, Items: 4}}
+	factor := &loop.Factor{Assets: &space.AssetQuery{}, Levels: []loop.Level{{Name: "bolt"}, {Name: "other"}}}
+	values := []recentValue{{Value: "bolt", Items: 1}, {Value: "nut", Items: 2}, {Value: space.AbsentName, Items: 4}}
 
-	var recent loop.RecentObservations
+	var recent space.RecentObservations
 	appendCounts(&recent, factor, values)
 
 	if got, want := recent.Counts[0], []float64{1, 2}; !slices.Equal(got, want) {

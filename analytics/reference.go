@@ -7,6 +7,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // The definitions in this file create the SQL tables, provide their comments in DuckDB, and generate docs/sql.md.
@@ -269,7 +270,7 @@ var (
 //	gates   _gates     under layout.builtinName("gates"); judge is alike
 //	length  length     under layout.builtinName("length"), and always as the copy _length
 
-// copyOf returns an internal copy of a column whose name a factor may take (see [loop.SharedColumn]). Hone's own
+// copyOf returns an internal copy of a column whose name a factor may take (see [space.SharedColumn]). Hone's own
 // queries read the copy, whose name is the same in every space.
 func copyOf(c sqlColumn) sqlColumn {
 	return sqlColumn{
@@ -361,7 +362,7 @@ func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 			c.selectExpr = changeTime
 		}
 
-		if loop.SharedColumn(c.name) || c.name == "captured_at" || c.name == "captured_by" {
+		if space.SharedColumn(c.name) || c.name == "captured_at" || c.name == "captured_by" {
 			copies = append(copies, copyOf(c))
 			c.renamable = true
 		}

@@ -13,6 +13,10 @@ import (
 	"text/template"
 
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -122,8 +126,8 @@ func firstParts(t *testing.T) *world {
 	w := newWorld(t)
 	level := func(name string, share float64) loop.Level { return loop.Level{Name: name, Target: share} }
 	s := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{level("low", .25), level("day", .75)}},
-		{Name: "background", Kind: loop.Categorical, Levels: []loop.Level{level("plain", .5), level("metal", .5)}},
+		{Name: "light", Kind: space.Ordinal, Levels: []loop.Level{level("low", .25), level("day", .75)}},
+		{Name: "background", Kind: space.Categorical, Levels: []loop.Level{level("plain", .5), level("metal", .5)}},
 	}}
 	w.addSpace(s)
 	evaluate := func(version string, failures ...int) { // by light and background, of 40 each
@@ -132,27 +136,27 @@ func firstParts(t *testing.T) *world {
 			for i := range 40 {
 				name := fmt.Sprintf("%d-%d", at, i)
 				rows = append(rows, loop.Outcome{Example: name, Group: name, Correct: i >= failed, Scenario: []loop.Code{loop.Code(at / 2), loop.Code(at % 2)},
-					Origin: loop.Synthetic, Source: loop.SourceTarget})
+					Origin: evidence.Synthetic, Source: space.SourceTarget})
 			}
 		}
 		w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "parts-classifier", Version: "parts-first." + version, EvalSet: "parts-first.eval@" + version}, rows...))
 	}
 
 	slice := loop.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}
-	decide := func(number int, components ...loop.Component) {
+	decide := func(number int, components ...space.Component) {
 		learn := []loop.LearnFrom{{ModelLine: "parts-classifier"}}
 		round := &loop.DecidedRound{Space: s.Name, Policy: "parts-careful", Sequence: uint64(len(w.changes)),
-			Round: loop.Round{Campaign: "parts-first", Number: number, SpaceVersion: 1, PolicyVersion: 1, Strategy: loop.StrategyHone, Components: components}}
+			Round: loop.Round{Campaign: "parts-first", Number: number, SpaceVersion: 1, PolicyVersion: 1, Strategy: decide.StrategyHone, Components: components}}
 		if number > 1 {
 			round.Models = []loop.EvidenceModel{{ModelLine: "parts-classifier", Version: fmt.Sprint("parts-first.", number-1)}}
 		}
 		w.add(loop.Change{Learn: &learn, Round: round})
 	}
 
-	base := loop.Component{Domain: loop.Train, Share: 1 << 32, Quota: 1000}
+	base := space.Component{Domain: loopsample.Train, Share: 1 << 32, Quota: 1000}
 	decide(1, base)
 	evaluate("1", 8, 32, 2, 4)
-	boost := loop.Component{Domain: loop.Train, Number: 1, Share: 1 << 30, Quota: 250, Slice: slice, Reason: &loop.Reason{Rows: 40, Failures: 32, Rate: .78, Lift: 2.7,
+	boost := space.Component{Domain: loopsample.Train, Number: 1, Share: 1 << 30, Quota: 250, Slice: slice, Reason: &space.Reason{Rows: 40, Failures: 32, Rate: .78, Lift: 2.7,
 		Sentence: "Boosted: 32 of 40 fail, 2.7 times as often as elsewhere."}}
 	decide(2, base, boost)
 	made := sample("parts-first", loop.Name{Round: 2, Component: 1, Index: 17}, 0, 1)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -18,7 +19,7 @@ func TestRenamed(t *testing.T) {
 	w := newWorld(t)
 	level := func(name, was string) loop.Level { return loop.Level{Name: name, Was: was, Target: .5} }
 	one := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{level("low", ""), level("day", "")}}}}
+		{Name: "light", Kind: space.Ordinal, Levels: []loop.Level{level("low", ""), level("day", "")}}}}
 	w.addSpace(one)
 	early := w.outcomes(one, loop.Post{ModelLine: "m", Version: "1"}, outcome("a", false, nil, 0), outcome("b", true, nil, 1))
 	w.addPart(loop.OutcomeParts, one.Name, early)
@@ -26,7 +27,7 @@ func TestRenamed(t *testing.T) {
 	v := w.run(dir)
 	v.latest(w)
 	two := &loop.Space{Name: "parts", Version: 2, Factors: []loop.Factor{
-		{Name: "lighting", Was: "light", Kind: loop.Ordinal, Levels: []loop.Level{level("dark", "low"), level("day", "")}}}}
+		{Name: "lighting", Was: "light", Kind: space.Ordinal, Levels: []loop.Level{level("dark", "low"), level("day", "")}}}}
 	w.addSpace(two)
 	w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, loop.Post{ModelLine: "m", Version: "1"}, outcome("c", false, nil, 0)))
 	w.addPart(loop.OutcomeParts, two.Name, early) // written under version 1, and read late

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -26,20 +28,20 @@ func compacted(t *testing.T) (w *world, parts []uint64) {
 	add := func(n int, void ...uint32) {
 		var rows []loop.SampleRow
 		for range n {
-			rows = append(rows, sample("c", loop.Name{Round: 1, Index: index}, loop.Code(index%3), loop.Code(index%2), 0, loop.Absent))
+			rows = append(rows, sample("c", loop.Name{Round: 1, Index: index}, loop.Code(index%3), loop.Code(index%2), 0, space.Absent))
 			index++
 		}
 		parts = append(parts, w.addPart(loop.SampleParts, s.Name, w.samples(s, rows...), void...))
 	}
 	add(4, 1)
-	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1"}, loop.Outcome{Example: "x", Group: "x", Scenario: scenario(0, 0, 0, 0).Codes, Origin: loop.Real, Source: loop.SourceTarget}))
+	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1"}, loop.Outcome{Example: "x", Group: "x", Scenario: scenario(0, 0, 0, 0).Codes, Origin: evidence.Real, Source: space.SourceTarget}))
 	add(3)
 	w.add(loop.Change{Void: &loop.Void{Reference: parts[0], Rows: []uint32{2}}})
 	next := shapes()
 	next.Version = 2
-	next.Factors = append(next.Factors, loop.Factor{Name: "mood", Kind: loop.Categorical, Levels: []loop.Level{{Name: "glad", Target: .5}, {Name: "sad", Target: .5}}})
+	next.Factors = append(next.Factors, loop.Factor{Name: "mood", Kind: space.Categorical, Levels: []loop.Level{{Name: "glad", Target: .5}, {Name: "sad", Target: .5}}})
 	w.addSpace(next)
-	row := sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent, 1)
+	row := sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, space.Absent, 1)
 	index++
 	parts = append(parts, w.addPart(loop.SampleParts, next.Name, w.samples(next, row)))
 	add(2)
@@ -125,7 +127,7 @@ func TestReplacedBeforeRead(t *testing.T) {
 	s := shapes()
 	w.addSpace(s)
 	object := func(index uint64) loop.Object {
-		return w.samples(s, sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent))
+		return w.samples(s, sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, space.Absent))
 	}
 	kept, merged := object(0), object(1)
 	w.addPart(loop.SampleParts, s.Name, kept)
@@ -151,11 +153,11 @@ func TestFactorsNamedLikeVirtualColumns(t *testing.T) {
 	long.Large(t)
 	for _, name := range []string{"rowid", "File_Index", "file_row_number", "filename"} {
 		w, s := newWorld(t), shapes()
-		s.Factors = append(s.Factors, loop.Factor{Name: name, Kind: loop.Categorical, Levels: []loop.Level{{Name: "a", Target: .5}, {Name: "b", Target: .5}}})
+		s.Factors = append(s.Factors, loop.Factor{Name: name, Kind: space.Categorical, Levels: []loop.Level{{Name: "a", Target: .5}, {Name: "b", Target: .5}}})
 		w.addSpace(s)
 		var parts []uint64
 		for index := range uint64(3) {
-			parts = append(parts, w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent, 0))))
+			parts = append(parts, w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, space.Absent, 0))))
 		}
 
 		v := w.run(t.TempDir()).latest(w)

@@ -16,6 +16,9 @@ import (
 	"hone/api/samplename"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/evidence"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 )
 
 // This file finds the scenarios of committed samples. A client may post an outcome with only a sample's digest or an
@@ -99,7 +102,7 @@ func (v *View) resolveRemaining(
 
 // sameSplitAndVersion reports whether two samples of one campaign or dataset are equally preferable.
 func sameSplitAndVersion(a, b *loop.Resolved) bool {
-	sameSplit := (a.Domain == loop.Train) == (b.Domain == loop.Train)
+	sameSplit := (a.Domain == loopsample.Train) == (b.Domain == loopsample.Train)
 	isImported := a.Example != ""
 	return sameSplit && (!isImported || a.Place.Round == b.Place.Round)
 }
@@ -120,7 +123,7 @@ func mergeAmbiguous(first loop.Resolved, other *loop.Resolved) loop.Resolved {
 	first.Ambiguous = true
 	for f, code := range other.Scenario.Codes {
 		if code != first.Scenario.Codes[f] {
-			first.Scenario.Codes[f] = loop.Unknown
+			first.Scenario.Codes[f] = space.Unknown
 			first.Scenario.Fractions[f] = 0
 			if first.Values != nil {
 				first.Values[f] = math.NaN()
@@ -264,12 +267,12 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	if err := rows.Scan(dest...); err != nil {
 		return loop.Resolved{}, err
 	}
-	d, err := loop.ParseDigest(digest)
+	d, err := loopsample.ParseDigest(digest)
 	if err != nil {
 		return loop.Resolved{}, err
 	}
 
-	domain, ok := loop.ParseDomain(split)
+	domain, ok := loopsample.ParseDomain(split)
 	if !ok {
 		return loop.Resolved{}, fmt.Errorf("%q is not a domain", split)
 	}
@@ -277,12 +280,12 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	sample := loop.Resolved{
 		SpaceVersion: r.layout.current.Version,
 		Domain:       domain,
-		Source:       loop.Source(source),
+		Source:       space.Source(source),
 		Weight:       weight,
 		Digest:       d,
 		Place:        place,
 		Example:      example,
-		Origin:       loop.Origin(origin),
+		Origin:       evidence.Origin(origin),
 		Scenario: loop.Scenario{
 			Codes:     make([]loop.Code, len(r.codes)),
 			Fractions: make([]uint32, len(r.codes)),
@@ -297,7 +300,7 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	// value's position in its bin. Only an imported sample (one with an example name) also reports its exact values,
 	// with NaN for none.
 	for f := range r.codes {
-		sample.Scenario.Codes[f] = loop.Unknown
+		sample.Scenario.Codes[f] = space.Unknown
 		if r.levels[f].Valid {
 			sample.Scenario.Codes[f] = r.codes[f][r.levels[f].Int64]
 		}
@@ -307,13 +310,13 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 				sample.Scenario.Fractions[f] = factor.Fraction(code, factor.Wrap(r.values[f].Float64))
 				sample.Scenario.Codes[f] = code
 			} else {
-				sample.Scenario.Codes[f] = loop.Unknown
+				sample.Scenario.Codes[f] = space.Unknown
 			}
 		}
 
 		mayBeExact := weight == 0 && r.values[f].Valid // only a round without weights has exact values
 		if mayBeExact {
-			exact := loop.ExactValue{Factor: f, Value: r.values[f].Float64}
+			exact := space.ExactValue{Factor: f, Value: r.values[f].Float64}
 			sample.Scenario.Values = append(sample.Scenario.Values, exact)
 		}
 

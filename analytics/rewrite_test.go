@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -24,11 +25,11 @@ const secret = "zzSECRET"
 func withSecret(t *testing.T) (w *world, staying string, tainted uint64) {
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)
-	first := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
+	first := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent))
 	w.addPart(loop.SampleParts, s.Name, first)
-	row := sample("c", loop.Name{Round: 1, Index: 1}, 0, 0, 0, loop.Absent)
+	row := sample("c", loop.Name{Round: 1, Index: 1}, 0, 0, 0, space.Absent)
 	row.Worker = secret
-	return w, first.Key, w.addPart(loop.SampleParts, s.Name, w.samples(s, row, sample("c", loop.Name{Round: 1, Index: 2}, 0, 0, 0, loop.Absent)))
+	return w, first.Key, w.addPart(loop.SampleParts, s.Name, w.samples(s, row, sample("c", loop.Name{Round: 1, Index: 2}, 0, 0, 0, space.Absent)))
 }
 
 // purge takes a notice out of the catalogue, as the state does.
@@ -109,7 +110,7 @@ func TestPurgeRewritesInTheBackgroundC35(t *testing.T) {
 		slow.armed.Store(true)
 		w.purge(notice)
 		await.Receive(t, slow.reached)
-		last := w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 2}, 0, 0, 0, loop.Absent)))
+		last := w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 2}, 0, 0, 0, space.Absent)))
 		equalLines(t, "during the rewrite", v.latest(w).table("SELECT count(*) FROM shapes.samples"), []string{"3"})
 		if restart {
 			v.stop()
@@ -150,7 +151,7 @@ func TestCopiesThatAreFarBehindAreCloned(t *testing.T) {
 	v := w.run(t.TempDir()).latest(w)
 	total := 3
 	add := func(parts int) (key string) {
-		object := w.samples(shapes(), sample("c", loop.Name{Round: total}, 0, 0, 0, loop.Absent))
+		object := w.samples(shapes(), sample("c", loop.Name{Round: total}, 0, 0, 0, space.Absent))
 		for range parts {
 			w.addPart(loop.SampleParts, "shapes", object)
 		}
@@ -173,7 +174,7 @@ func TestQueriesThatDoNotOverlapNeedOneCopy(t *testing.T) {
 	v := w.run(dir).latest(w)
 	wantCount(t, v, 0, 3)
 
-	added := w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 2}, 0, 0, 0, loop.Absent)))
+	added := w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 2}, 0, 0, 0, space.Absent)))
 	wantCount(t, v, added, 4)
 	if copies, _ := filepath.Glob(filepath.Join(dir, "_copy*")); len(copies) != 1 {
 		t.Errorf("the copies are %v", copies)

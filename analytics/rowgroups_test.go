@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -18,7 +19,7 @@ func TestRowGroups(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
 	w := newWorld(t)
-	s := &loop.Space{Name: "groups", Version: 1, Factors: []loop.Factor{{Name: "f", Kind: loop.Categorical, Levels: []loop.Level{{Name: "a", Target: 1}}}}}
+	s := &loop.Space{Name: "groups", Version: 1, Factors: []loop.Factor{{Name: "f", Kind: space.Categorical, Levels: []loop.Level{{Name: "a", Target: 1}}}}}
 	w.addSpace(s)
 	st, _, err := openStore(t.Context(), filepath.Join(t.TempDir(), "x.duckdb"), "threads=1&storage_compatibility_version=latest&max_vacuum_tasks="+strconv.Itoa(maxVacuumTasks), "test")
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // This file reads the rows of committed samples, for manifests, downloads and audits. A selection is a campaign's
@@ -135,7 +136,7 @@ func committedPages(
 var errStopRead = errors.New("enough")
 
 // eachCommitted calls each with every row of a batch of Committed's query.
-func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.CommittedSample) error) error {
+func eachCommitted(b arrow.RecordBatch, domain loopsample.Domain, each func(loop.CommittedSample) error) error {
 	round, ok0 := b.Column(0).(*array.Int64)
 	component, ok1 := b.Column(1).(*array.Int64)
 	index, ok2 := b.Column(2).(*array.Uint64)
@@ -150,7 +151,7 @@ func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.Commi
 	}
 
 	for i := range int(b.NumRows()) {
-		d, err := loop.ParseDigest(digest.Value(i))
+		d, err := loopsample.ParseDigest(digest.Value(i))
 		if err != nil {
 			return err
 		}
@@ -195,7 +196,7 @@ func (v *View) ImportedSamples(
 				return err
 			}
 
-			content, _ := loop.ParseDigest(r.content) // zero for NULL
+			content, _ := loopsample.ParseDigest(r.content) // zero for NULL
 			samples = append(samples, loop.ImportedSample{
 				Round:    sample.Place.Round,
 				Index:    sample.Place.Index,
@@ -333,7 +334,7 @@ func (v *View) PassedBy(
 	err = v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		query := queries.Text("samples_passed_by", l.keptQuery(), l.builtinName("judge"))
 		return appendKept(ctx, conn, &passed, query,
-			machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit-len(passed))
+			machine, since.UnixMicro(), until.UnixMicro(), loopsample.MaxAttempt, limit-len(passed))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find the samples of gate machine %s: %w", machine, err)

@@ -13,6 +13,10 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -20,13 +24,13 @@ import (
 func decided(campaign string, number int) *loop.DecidedRound {
 	return &loop.DecidedRound{Space: "shapes", Policy: "p", Settings: loop.Settings{"fidelity": "draft"}, Sequence: 3, EvidenceKey: "evidence/1/ab/abc",
 		Models: []loop.EvidenceModel{{ModelLine: "m", Version: "1", EvalSet: "e"}, {ModelLine: "m", Version: "1", EvalSet: "e", Task: "detect"}},
-		Round: loop.Round{Campaign: campaign, Number: number, Seed: 1<<64 - 1, SpaceVersion: 1, PolicyVersion: 4, Strategy: loop.StrategyHone, Evidence: digestOf(77),
-			EvidenceRows: 3, FailureRate: .25, Step: .5, KL: .125, Components: []loop.Component{
-				{Domain: loop.Train, Number: 0, Over: loop.OverBase, Share: 3 << 30, Quota: 30},
-				{Domain: loop.Train, Number: 1, Over: loop.OverBase, Share: 1 << 30, Quota: 10, Slice: loop.Slice{{Factor: 0, Level: 1}, {Factor: 1, Level: 1}},
-					By: &loop.Predicate{Factor: 2, Level: 1}, Reason: &loop.Reason{Rows: 40, Failures: 30, Rate: .7, Lift: 2.5, Q: .001, Sentence: "it's bad"}},
-				{Domain: loop.Evaluation, Number: 0, Over: loop.OverTarget, Share: 1 << 31, Quota: 5, Source: loop.SourceTarget},
-				{Domain: loop.Evaluation, Number: 1, Over: loop.OverBase, Share: 1 << 31, Quota: 5, Source: loop.SourceMixture},
+		Round: loop.Round{Campaign: campaign, Number: number, Seed: 1<<64 - 1, SpaceVersion: 1, PolicyVersion: 4, Strategy: decide.StrategyHone, Evidence: digestOf(77),
+			EvidenceRows: 3, FailureRate: .25, Step: .5, KL: .125, Components: []space.Component{
+				{Domain: loopsample.Train, Number: 0, Over: space.OverBase, Share: 3 << 30, Quota: 30},
+				{Domain: loopsample.Train, Number: 1, Over: space.OverBase, Share: 1 << 30, Quota: 10, Slice: loop.Slice{{Factor: 0, Level: 1}, {Factor: 1, Level: 1}},
+					By: &space.Predicate{Factor: 2, Level: 1}, Reason: &space.Reason{Rows: 40, Failures: 30, Rate: .7, Lift: 2.5, Q: .001, Sentence: "it's bad"}},
+				{Domain: loopsample.Evaluation, Number: 0, Over: space.OverTarget, Share: 1 << 31, Quota: 5, Source: space.SourceTarget},
+				{Domain: loopsample.Evaluation, Number: 1, Over: space.OverBase, Share: 1 << 31, Quota: 5, Source: space.SourceMixture},
 			}}}
 }
 
@@ -36,21 +40,21 @@ func TestLineage(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	outcome := func(example string, source loop.Source, codes ...loop.Code) loop.Outcome {
-		return loop.Outcome{Example: example, Group: example, Scenario: codes, Origin: loop.Real, Source: source}
+	outcome := func(example string, source space.Source, codes ...loop.Code) loop.Outcome {
+		return loop.Outcome{Example: example, Group: example, Scenario: codes, Origin: evidence.Real, Source: source}
 	}
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"},
-		outcome("in", loop.SourceTarget, 1, 1, 1, 0), outcome("void", loop.SourceTarget, 1, 1, 1, 0), outcome("pinned", loop.SourcePinned, 1, 1, 1, 0),
-		outcome("elsewhere", loop.SourceMixture, 1, 0, 1, 0), outcome("unknown", loop.SourceTarget, 1, loop.Unknown, 1, 0)), 1)
-	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "exam@1"}, outcome("exam", loop.SourceTarget, 1, 1, 1, 0)))
-	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"}, outcome("later", loop.SourceTarget, 1, 1, 1, 0)))
+		outcome("in", space.SourceTarget, 1, 1, 1, 0), outcome("void", space.SourceTarget, 1, 1, 1, 0), outcome("pinned", space.SourcePinned, 1, 1, 1, 0),
+		outcome("elsewhere", space.SourceMixture, 1, 0, 1, 0), outcome("unknown", space.SourceTarget, 1, space.Unknown, 1, 0)), 1)
+	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "exam@1"}, outcome("exam", space.SourceTarget, 1, 1, 1, 0)))
+	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"}, outcome("later", space.SourceTarget, 1, 1, 1, 0)))
 	w.add(loop.Change{Round: decided("c", 1)})
 	first := decided("c0", 1)
 	first.Round.Evidence, first.Models, first.EvidenceKey, first.Sequence = loop.Digest{}, nil, "", 0
 	w.add(loop.Change{Round: first})
 	boosted := sample("c", loop.Name{Round: 1, Component: 1, Index: 4}, 1, 1, 1, 0)
-	base := sample("c", loop.Name{Round: 1, Component: 0, Index: 4}, 0, 0, 0, loop.Absent)
-	without := sample("c0", loop.Name{Round: 1, Component: 0, Index: 5}, 0, 0, 0, loop.Absent)
+	base := sample("c", loop.Name{Round: 1, Component: 0, Index: 4}, 0, 0, 0, space.Absent)
+	without := sample("c0", loop.Name{Round: 1, Component: 0, Index: 5}, 0, 0, 0, space.Absent)
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, boosted, base, without))
 	v := w.run(t.TempDir()).latest(w)
 
@@ -84,19 +88,19 @@ func TestLineage(t *testing.T) {
 // query tells what fixes some of a run only from what fixes all of it.
 func TestLineageOfRuns(t *testing.T) {
 	w := newWorld(t)
-	s := &loop.Space{Name: "tempo", Version: 1, Factors: []loop.Factor{{Name: "speed", Kind: loop.Ordinal,
+	s := &loop.Space{Name: "tempo", Version: 1, Factors: []loop.Factor{{Name: "speed", Kind: space.Ordinal,
 		Levels: []loop.Level{{Name: "rest", Target: .25}, {Name: "walk", Target: .25}, {Name: "trot", Target: .25}, {Name: "run", Target: .25}}}}}
 	w.addSpace(s)
 	var outcomes []loop.Outcome
 	for code, example := range []string{"rest", "walk", "trot", "run"} {
-		outcomes = append(outcomes, loop.Outcome{Example: example, Group: example, Scenario: []loop.Code{loop.Code(code)}, Origin: loop.Real, Source: loop.SourceTarget})
+		outcomes = append(outcomes, loop.Outcome{Example: example, Group: example, Scenario: []loop.Code{loop.Code(code)}, Origin: evidence.Real, Source: space.SourceTarget})
 	}
 
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"}, outcomes...))
 	round := decided("c", 1)
 	round.Space, round.Round.Components = s.Name, nil
 	for i, slice := range []loop.Slice{nil, {{Factor: 0, Level: 1, Run: 1}}, {{Factor: 0, Level: 1}}, {{Factor: 0, Level: 1, Run: 2}}} {
-		round.Round.Components = append(round.Round.Components, loop.Component{Domain: loop.Train, Number: i, Share: 1 << 30, Quota: 10, Slice: slice})
+		round.Round.Components = append(round.Round.Components, space.Component{Domain: loopsample.Train, Number: i, Share: 1 << 30, Quota: 10, Slice: slice})
 	}
 
 	w.add(loop.Change{Round: round})
@@ -120,7 +124,7 @@ func TestLineageByMetric(t *testing.T) {
 	w.addSpace(s)
 	nan := math.NaN()
 	outcome := func(example string, iou float64) loop.Outcome {
-		return loop.Outcome{Example: example, Group: example, Scenario: []loop.Code{0, 0, 0, loop.Absent}, Origin: loop.Real, Source: loop.SourceTarget,
+		return loop.Outcome{Example: example, Group: example, Scenario: []loop.Code{0, 0, 0, space.Absent}, Origin: evidence.Real, Source: space.SourceTarget,
 			HasLoss: example == "loss", Metrics: []float64{iou, nan, nan, nan, nan, nan, nan}}
 	}
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1"}, outcome("scored", .3), outcome("not", nan), outcome("loss", nan)))
@@ -130,7 +134,7 @@ func TestLineageByMetric(t *testing.T) {
 		round.Space, round.Round.Components = s.Name, round.Round.Components[:1]
 		round.Models = []loop.EvidenceModel{{ModelLine: "m", Version: "1", Metric: metric}}
 		w.add(loop.Change{Round: round})
-		w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: number + 1}, 0, 0, 0, loop.Absent)))
+		w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: number + 1}, 0, 0, 0, space.Absent)))
 	}
 
 	equalLines(t, "by metric", w.run(t.TempDir()).latest(w).table(`SELECT round, string_agg(example, ' ' ORDER BY example) FROM measured.lineage GROUP BY ALL ORDER BY ALL`),
@@ -145,19 +149,19 @@ func TestResolve(t *testing.T) {
 	w.addSpace(s)
 	w.add(loop.Change{Round: decided("c", 1)})
 	train := sample("c", loop.Name{Round: 1, Component: 1, Index: 1}, 1, 1, 1, 0)
-	target := sample("c", loop.Name{Domain: loop.Evaluation, Round: 1, Component: 0, Index: 1}, 0, 0, 0, loop.Absent)
-	mixture := sample("c", loop.Name{Domain: loop.Evaluation, Round: 1, Component: 1, Index: 1}, 2, 1, 0, loop.Absent)
+	target := sample("c", loop.Name{Domain: loopsample.Evaluation, Round: 1, Component: 0, Index: 1}, 0, 0, 0, space.Absent)
+	mixture := sample("c", loop.Name{Domain: loopsample.Evaluation, Round: 1, Component: 1, Index: 1}, 2, 1, 0, space.Absent)
 	r := rand.New(rand.NewPCG(3, 4))
 	for f := range mixture.Scenario.Fractions {
 		mixture.Scenario.Fractions[f] = r.Uint32()
 	}
 	void := sample("c", loop.Name{Round: 1, Component: 1, Index: 2}, 1, 1, 1, 0)
-	again := sample("c", loop.Name{Round: 1, Component: 1, Index: 3}, 0, 0, 0, loop.Absent)
+	again := sample("c", loop.Name{Round: 1, Component: 1, Index: 3}, 0, 0, 0, space.Absent)
 	again.Digest = train.Digest
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, train, void, target), 1)
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, again, mixture))
-	later := sample("d", loop.Name{Domain: loop.Evaluation, Round: 1, Index: 9}, 0, 0, 0, loop.Absent)
-	earlier := sample("b", loop.Name{Domain: loop.Evaluation, Round: 1, Index: 9}, 2, 1, 0, loop.Absent)
+	later := sample("d", loop.Name{Domain: loopsample.Evaluation, Round: 1, Index: 9}, 0, 0, 0, space.Absent)
+	earlier := sample("b", loop.Name{Domain: loopsample.Evaluation, Round: 1, Index: 9}, 2, 1, 0, space.Absent)
 	earlier.Digest = later.Digest
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, later))
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, earlier))
@@ -176,11 +180,11 @@ func TestResolve(t *testing.T) {
 		return loop.Place{Round: row.Name.Round, Component: row.Name.Component, Index: row.Name.Index}
 	}
 	// Two samples with the bytes of train differ in every factor, so the digest alone tells none.
-	unknown := loop.Scenario{Codes: []loop.Code{loop.Unknown, loop.Unknown, loop.Unknown, loop.Unknown}, Fractions: make([]uint32, 4)}
+	unknown := loop.Scenario{Codes: []loop.Code{space.Unknown, space.Unknown, space.Unknown, space.Unknown}, Fractions: make([]uint32, 4)}
 	want := map[loop.Digest]loop.Resolved{
-		train.Digest:   {SpaceVersion: 1, Scenario: unknown, Domain: loop.Train, Weight: 1.25, Digest: train.Digest, Origin: loop.Synthetic, Place: placeOf(train), Ambiguous: true},
-		target.Digest:  {SpaceVersion: 1, Scenario: numeric(target), Domain: loop.Evaluation, Source: loop.SourceTarget, Weight: 1.25, Digest: target.Digest, Origin: loop.Synthetic, Place: placeOf(target)},
-		mixture.Digest: {SpaceVersion: 1, Scenario: numeric(mixture), Domain: loop.Evaluation, Source: loop.SourceMixture, Weight: 1.25, Digest: mixture.Digest, Origin: loop.Synthetic, Place: placeOf(mixture)},
+		train.Digest:   {SpaceVersion: 1, Scenario: unknown, Domain: loopsample.Train, Weight: 1.25, Digest: train.Digest, Origin: evidence.Synthetic, Place: placeOf(train), Ambiguous: true},
+		target.Digest:  {SpaceVersion: 1, Scenario: numeric(target), Domain: loopsample.Evaluation, Source: space.SourceTarget, Weight: 1.25, Digest: target.Digest, Origin: evidence.Synthetic, Place: placeOf(target)},
+		mixture.Digest: {SpaceVersion: 1, Scenario: numeric(mixture), Domain: loopsample.Evaluation, Source: space.SourceMixture, Weight: 1.25, Digest: mixture.Digest, Origin: evidence.Synthetic, Place: placeOf(mixture)},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v\nwant %v", got, want)
@@ -214,19 +218,19 @@ func TestImported(t *testing.T) {
 	s := shapes()
 	w.addSpace(s)
 	photo := func(version, index int, example string, codes ...loop.Code) loop.SampleRow {
-		r := sample("photos", loop.Name{Domain: loop.Evaluation, Round: version, Index: uint64(index)}, codes...)
-		r.Digest, r.Example, r.Origin = digestOf(uint64(9000+index)), example, loop.Real
+		r := sample("photos", loop.Name{Domain: loopsample.Evaluation, Round: version, Index: uint64(index)}, codes...)
+		r.Digest, r.Example, r.Origin = digestOf(uint64(9000+index)), example, evidence.Real
 		return r
 	}
-	u := loop.Unknown
-	first := []loop.SampleRow{photo(1, 0, "a", 0, 0, u, loop.Absent), photo(1, 1, "b", u, u, 1, u), photo(1, 2, "c", 1, 1, 1, 0)}
+	u := space.Unknown
+	first := []loop.SampleRow{photo(1, 0, "a", 0, 0, u, space.Absent), photo(1, 1, "b", u, u, 1, u), photo(1, 2, "c", 1, 1, 1, 0)}
 	w.addPart(loop.SampleParts, s.Name, w.imported(s, first...))
-	made := sample("aaa", loop.Name{Domain: loop.Train, Round: 1}, 2, 1, 1, 0) // the first by name
+	made := sample("aaa", loop.Name{Domain: loopsample.Train, Round: 1}, 2, 1, 1, 0) // the first by name
 	made.Digest = first[0].Digest
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, made))
-	w.addPart(loop.SampleParts, s.Name, w.imported(s, photo(2, 0, "a", 1, 0, u, loop.Absent)))
-	trained := photo(1, 7, "x", 0, 0, 0, loop.Absent)
-	trained.Campaign, trained.Name.Domain, trained.Origin = "drawings", loop.Train, loop.Synthetic
+	w.addPart(loop.SampleParts, s.Name, w.imported(s, photo(2, 0, "a", 1, 0, u, space.Absent)))
+	trained := photo(1, 7, "x", 0, 0, 0, space.Absent)
+	trained.Campaign, trained.Name.Domain, trained.Origin = "drawings", loopsample.Train, evidence.Synthetic
 	w.addPart(loop.SampleParts, s.Name, w.imported(s, trained))
 	v := w.run(t.TempDir()).latest(w)
 
@@ -236,15 +240,15 @@ func TestImported(t *testing.T) {
 	}
 	for i, row := range first[:2] {
 		r := got[row.Example]
-		if !slices.Equal(r.Scenario.Codes, row.Scenario.Codes) || r.Digest != row.Digest || r.Origin != loop.Real || r.Source != loop.SourceTarget ||
-			r.Example != row.Example || r.Domain != loop.Evaluation || r.SpaceVersion != 1 || len(r.Values) != 4 {
+		if !slices.Equal(r.Scenario.Codes, row.Scenario.Codes) || r.Digest != row.Digest || r.Origin != evidence.Real || r.Source != space.SourceTarget ||
+			r.Example != row.Example || r.Domain != loopsample.Evaluation || r.SpaceVersion != 1 || len(r.Values) != 4 {
 			t.Errorf("example %d is %+v, want %+v", i, r, row)
 		}
 		if want, ok := s.Value(1, row.Scenario); ok != !math.IsNaN(r.Values[1]) || ok && r.Values[1] != want {
 			t.Errorf("example %d has the value %v, want %v", i, r.Values[1], want)
 		}
 	}
-	if got, err := v.ResolveExamples(t.Context(), firstVersionOf("drawings"), []string{"x"}, anyName); err != nil || got["x"].Source != "" || got["x"].Origin != loop.Synthetic {
+	if got, err := v.ResolveExamples(t.Context(), firstVersionOf("drawings"), []string{"x"}, anyName); err != nil || got["x"].Source != "" || got["x"].Origin != evidence.Synthetic {
 		t.Errorf("outcomes of what is trained on move nothing: %+v, %v", got, err)
 	}
 	for evalSet, want := range map[string]string{"": "", "photos@1": "a 0", "photos@2": "a 1", "photos": "", "field@1": ""} {
@@ -285,10 +289,10 @@ func TestCommitted(t *testing.T) {
 		for round := 1; round <= 3; round++ {
 			for component := range 3 {
 				for index := range uint64(700) {
-					for _, domain := range []loop.Domain{loop.Train, loop.Evaluation} {
-						row := sample(campaign, loop.Name{Domain: domain, Round: round, Component: component, Index: index * 3, Attempt: int(index) % 2}, 0, 0, 0, loop.Absent)
+					for _, domain := range []loopsample.Domain{loopsample.Train, loopsample.Evaluation} {
+						row := sample(campaign, loop.Name{Domain: domain, Round: round, Component: component, Index: index * 3, Attempt: int(index) % 2}, 0, 0, 0, space.Absent)
 						rows = append(rows, row)
-						if campaign == "c" && round < 3 && domain == loop.Train {
+						if campaign == "c" && round < 3 && domain == loopsample.Train {
 							want = append(want, loop.CommittedSample{Row: loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: row.Weight, Split: "train"}, Address: row.Address})
 						}
 					}
@@ -373,7 +377,7 @@ func TestManyAtOnce(t *testing.T) {
 
 	var digests []loop.Digest
 	for _, line := range v.table(`SELECT digest FROM shapes.samples USING SAMPLE reservoir(5000 ROWS) REPEATABLE (1)`) {
-		d, err := loop.ParseDigest(line)
+		d, err := loopsample.ParseDigest(line)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -406,7 +410,7 @@ func TestManyAtOnce(t *testing.T) {
 	})
 
 	measure("40 small parts applied", 40, func() {
-		small := w.samples(s, sample("d", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
+		small := w.samples(s, sample("d", loop.Name{Round: 1}, 0, 0, 0, space.Absent))
 		for range 40 {
 			w.addPart(loop.SampleParts, s.Name, small)
 		}
@@ -432,8 +436,8 @@ func TestLargestRound(t *testing.T) {
 	w.addSpace(s)
 	large := decided("many", 1)
 	large.Round.Components = nil
-	for i := range loop.MaxRequests {
-		large.Round.Components = append(large.Round.Components, loop.Component{Domain: loop.Train, Number: i, Over: loop.OverTarget, Share: 1 << 32 / loop.MaxRequests, Quota: 1,
+	for i := range space.MaxRequests {
+		large.Round.Components = append(large.Round.Components, space.Component{Domain: loopsample.Train, Number: i, Over: space.OverTarget, Share: 1 << 32 / space.MaxRequests, Quota: 1,
 			Slice: loop.Slice{{Factor: 0, Level: 1}, {Factor: 1, Level: 1}, {Factor: 2, Level: i % 2}}})
 	}
 

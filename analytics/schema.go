@@ -14,6 +14,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // formatRevision is part of a file's format. Increment it when the same tables must be filled differently. Changes to
@@ -155,7 +156,7 @@ func (l *layout) viewsDDL() []string {
 		queries.Text("create_periods", l.schema),
 		queries.Text("create_things", l.schema),
 		l.usesDDL(),
-		queries.Text("create_drift", l.schema, l.space, loop.AbsentName),
+		queries.Text("create_drift", l.schema, l.space, space.AbsentName),
 		l.gapsDDL(),
 		l.classMetricsDDL(),
 		createView(l.table(currentOutcomesView.name), l.currentQuery("true")),

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -20,17 +21,17 @@ func TestNewVersion(t *testing.T) {
 	v := w.run(dir)
 	name := func(i uint64) loop.Name { return loop.Name{Round: 1, Index: i} }
 	late := w.samples(one, sample("c", name(2), 2, 0, 1, 0))
-	w.addPart(loop.SampleParts, one.Name, w.samples(one, sample("c", name(0), 0, 1, 1, 1), sample("c", name(1), loop.Unknown, loop.Unknown, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, one.Name, w.samples(one, sample("c", name(0), 0, 1, 1, 1), sample("c", name(1), space.Unknown, space.Unknown, 0, space.Absent)))
 
 	two := shapes()
 	two.Version = 2
 	two.Factors = []loop.Factor{
 		// A level before the others, one dropped; glove_colour is dropped; size is
 		// no number any more; pose is new, and a number.
-		{Name: "select", Kind: loop.Categorical, Levels: []loop.Level{{Name: "new", Target: .5}, {Name: "🙂", Target: .25}, {Name: `it's "low"`, Target: .25}}},
-		{Name: "pose", Kind: loop.Numeric, Levels: []loop.Level{{Name: "p0", Target: 1, Low: -1, High: 1}}},
-		{Name: "size", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "small", Target: .5}, {Name: "large", Target: .25}, {Name: "huge", Target: .25}}},
-		{Name: "glove", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "no", Target: .5}, {Name: "yes", Target: .5}}},
+		{Name: "select", Kind: space.Categorical, Levels: []loop.Level{{Name: "new", Target: .5}, {Name: "🙂", Target: .25}, {Name: `it's "low"`, Target: .25}}},
+		{Name: "pose", Kind: space.Numeric, Levels: []loop.Level{{Name: "p0", Target: 1, Low: -1, High: 1}}},
+		{Name: "size", Kind: space.Ordinal, Levels: []loop.Level{{Name: "small", Target: .5}, {Name: "large", Target: .25}, {Name: "huge", Target: .25}}},
+		{Name: "glove", Kind: space.Ordinal, Levels: []loop.Level{{Name: "no", Target: .5}, {Name: "yes", Target: .5}}},
 	}
 	w.addSpace(two)
 	w.addPart(loop.SampleParts, two.Name, late) // written under version 1
@@ -53,7 +54,7 @@ func TestNewVersion(t *testing.T) {
 	three := shapes()
 	three.Version = 3
 	w.addSpace(three)
-	w.addPart(loop.SampleParts, three.Name, w.samples(three, sample("c", name(4), 0, 1, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, three.Name, w.samples(three, sample("c", name(4), 0, 1, 0, space.Absent)))
 	v.latest(w)
 	query3 := `SELECT "index", size, size__level, "select", pose__level FROM shapes.samples ORDER BY "index"`
 	want3 := []string{`0|5.75|large|it's "low"|<nil>`, `1|<nil>|<nil>|<nil>|<nil>`, `2|0.75|small|null|<nil>`, `3|<nil>|huge|new|p0`, `4|5.75|large|it's "low"|<nil>`}
@@ -65,7 +66,7 @@ func TestNewVersion(t *testing.T) {
 	equalLines(t, "after a restart", v.table(query3), want3)
 	for f, factor := range three.Factors {
 		codes := v.follower.store.spaces["shapes"].codes(v.follower.store.spaces["shapes"].current, f)
-		if codes[len(codes)-1] != loop.Absent {
+		if codes[len(codes)-1] != space.Absent {
 			t.Errorf("factor %q: the last code is not absent", factor.Name)
 		}
 		for l := range factor.Levels {
@@ -91,7 +92,7 @@ func TestSchemaNames(t *testing.T) {
 		w.addSpace(s)
 		var rows []loop.SampleRow
 		for n := range i + 1 {
-			rows = append(rows, sample("c", loop.Name{Round: 1, Index: uint64(n)}, 0, 0, 0, loop.Absent))
+			rows = append(rows, sample("c", loop.Name{Round: 1, Index: uint64(n)}, 0, 0, 0, space.Absent))
 		}
 		w.addPart(loop.SampleParts, name, w.samples(s, rows...))
 	}

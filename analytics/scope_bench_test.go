@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 var (
@@ -24,7 +25,7 @@ var (
 func BenchmarkTeams(b *testing.B) {
 	w, dir := newWorld(b), b.TempDir()
 	addSpace := func(name string) uint64 {
-		light := loop.Factor{Name: "light", Kind: loop.Categorical, Levels: []loop.Level{{Name: "l0", Target: 0.5}, {Name: "l1", Target: 0.5}}}
+		light := loop.Factor{Name: "light", Kind: space.Categorical, Levels: []loop.Level{{Name: "l0", Target: 0.5}, {Name: "l1", Target: 0.5}}}
 		return w.addSpace(&loop.Space{Name: name, Version: 1, Factors: []loop.Factor{light}})
 	}
 	addSpace("open")

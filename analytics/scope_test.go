@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -28,7 +29,7 @@ func TestScopeC39(t *testing.T) {
 		s := shapes()
 		s.Name = name
 		w.addSpace(s)
-		part := w.addPart(loop.SampleParts, name, w.samples(s, sample(name+"-run", loop.Name{Round: 1}, 0, 0, 0, loop.Absent), sample(name+"-run", loop.Name{Round: 1, Index: 1}, 0, 0, 0, loop.Absent)))
+		part := w.addPart(loop.SampleParts, name, w.samples(s, sample(name+"-run", loop.Name{Round: 1}, 0, 0, 0, space.Absent), sample(name+"-run", loop.Name{Round: 1, Index: 1}, 0, 0, 0, space.Absent)))
 		last = w.add(loop.Change{Void: &loop.Void{Reference: part, Rows: []uint32{0}}})
 	}
 
@@ -91,7 +92,7 @@ func TestNoCopyLagsBehindADeletionC35(t *testing.T) {
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)
 
-	part := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent)))
+	part := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent)))
 	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Lag = time.Hour }).latest(w)
 	for _, want := range []string{"[[1]]", "[[0]]"} {
 		if got, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples", 0, 0); err != nil || fmt.Sprint(got.Rows) != want {
@@ -129,7 +130,7 @@ func TestTeamsShareThePublicCopyC39(t *testing.T) {
 		if index == 0 {
 			w.addSpace(s)
 		}
-		last = w.addPart(loop.SampleParts, name, w.samples(s, sample(name+"-run", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent)))
+		last = w.addPart(loop.SampleParts, name, w.samples(s, sample(name+"-run", loop.Name{Round: 1, Index: index}, 0, 0, 0, space.Absent)))
 	}
 	for _, name := range []string{"open", "alpha", "beta", "OPEN", Catalog} {
 		addSample(name, 0)

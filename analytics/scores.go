@@ -19,6 +19,7 @@ import (
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // This file reads sample scores into evidence. A score says how useful one training sample is; it comes from a model
@@ -34,7 +35,7 @@ func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQ
 	found := map[string]bool{} // by model line
 	tried := map[string]bool{} // by LINE@VERSION, since several entries may list a version
 	for _, m := range models {
-		s := loop.SampleScores{Model: m.ModelLine + "@" + m.Version, Age: m.Age}
+		s := evidence.SampleScores{Model: m.ModelLine + "@" + m.Version, Age: m.Age}
 		if found[m.ModelLine] || tried[s.Model] {
 			continue
 		}
@@ -55,7 +56,7 @@ func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQ
 		r.evidence.Scores = append(r.evidence.Scores, s)
 	}
 
-	lists.SortBy(r.evidence.Scores, func(s loop.SampleScores) string { return s.Model })
+	lists.SortBy(r.evidence.Scores, func(s evidence.SampleScores) string { return s.Model })
 	return nil
 }
 
@@ -66,7 +67,7 @@ func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQ
 // each scenario gets the score, once. Other samples have the scenario that was resolved when the
 // score was posted.
 func (r *evidenceReader) readScores(
-	ctx context.Context, q *loop.EvidenceQuery, s *loop.SampleScores, scores string, args ...any,
+	ctx context.Context, q *loop.EvidenceQuery, s *evidence.SampleScores, scores string, args ...any,
 ) error {
 	schema := r.layout.schema
 	trainingSamples := queries.Text("training_samples", schema, q.Campaign, q.LastRound)
@@ -85,7 +86,7 @@ func (r *evidenceReader) readScores(
 // readGateScores adds the scores that the gate of the query's TiltBy gave to the campaign's training samples. TiltBy
 // is a key of the JSON column scores, GATE.SCORE. A leading "-" negates the values, so that low scores are preferred.
 func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQuery) error {
-	s := loop.SampleScores{Model: q.TiltBy}
+	s := evidence.SampleScores{Model: q.TiltBy}
 	sign := ""
 	scores := ident(r.layout.builtinName("scores"))
 	name, lowIsBetter := strings.CutPrefix(q.TiltBy, "-")
@@ -119,7 +120,7 @@ func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQue
 // subsample returns how many scores a decision may read, and the greatest _digest that selects about that many of the
 // scored samples. _digest is 64 bits of a hash, so the fraction limit/scored of its range holds that fraction of them.
 func (r *evidenceReader) subsample(scored int64) (limit int64, maxDigest uint64) {
-	limit = int64(loop.MaxScored(len(r.space.Factors)))
+	limit = int64(evidence.MaxScored(len(r.space.Factors)))
 	maxDigest = math.MaxUint64
 	if scored > limit {
 		maxDigest = maxDigest / uint64(scored) * uint64(limit)
@@ -145,13 +146,13 @@ func (r *evidenceReader) factorColumnsSQL() string {
 // report positions, and otherwise none. A position says where a value lies within its bin.
 func (r *evidenceReader) positionedFactors() []int {
 	return lists.Filter(lists.Indices(len(r.space.Factors)), func(f int) bool {
-		return r.positions && r.space.Factors[f].Kind == loop.Numeric
+		return r.positions && r.space.Factors[f].Kind == space.Numeric
 	})
 }
 
 // setPositions locates the values of numeric factors in their bins. values has a column for each factor, which is nil
 // for the other factors. A row without a value gets the middle of the bin.
-func (r *evidenceReader) setPositions(s *loop.SampleScores, values [][]float64) {
+func (r *evidenceReader) setPositions(s *evidence.SampleScores, values [][]float64) {
 	for f := range values {
 		positions := slices.Repeat([]uint8{evidence.MidPosition}, len(s.Values))
 		factor := &r.space.Factors[f]
@@ -171,13 +172,13 @@ func (r *evidenceReader) setPositions(s *loop.SampleScores, values [][]float64) 
 }
 
 // scanScores fills s from a query whose columns are a digest, a score and factorColumnsSQL.
-func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, query string, args ...any) error {
+func (r *evidenceReader) scanScores(ctx context.Context, s *evidence.SampleScores, query string, args ...any) error {
 	return r.scanScoresAnd(ctx, s, nil, query, args...)
 }
 
 // scanScoresAnd is scanScores for a query that ends with further columns of numbers, which it appends to extra.
 func (r *evidenceReader) scanScoresAnd(
-	ctx context.Context, s *loop.SampleScores, extra [][]float64, query string, args ...any,
+	ctx context.Context, s *evidence.SampleScores, extra [][]float64, query string, args ...any,
 ) error {
 	s.Codes = make([][]loop.Code, len(r.space.Factors))
 	const scoreColumn, firstCodeColumn = 1, 2
@@ -194,7 +195,7 @@ func (r *evidenceReader) scanScoresAnd(
 				return unexpectedTypes(b)
 			}
 			// Shifted by one: -1 stands for NULL.
-			codes := append([]loop.Code{loop.Unknown}, r.layout.codes(r.space, f)...)
+			codes := append([]loop.Code{space.Unknown}, r.layout.codes(r.space, f)...)
 			for _, number := range column.Int32Values() {
 				s.Codes[f] = append(s.Codes[f], codes[number+1])
 			}
@@ -233,7 +234,7 @@ func (r *evidenceReader) scanScoresAnd(
 func (r *evidenceReader) readMeasured(ctx context.Context, objective string, entry evidenceEntry) error {
 	// Choose the SQL for the value. It is negated if the entry's metric improves in the other direction.
 	value := "loss"
-	better := loop.Lower
+	better := space.Lower
 	spread := "NULL"
 	if objective == decide.ObjectiveReward {
 		// If the space has a metric of that name, rows set it instead of the built-in column.
@@ -242,7 +243,7 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 			value = ident(metric.sqlName)
 		}
 		value = "coalesce(" + value + ", correct::DOUBLE)"
-		better = loop.Higher
+		better = space.Higher
 		spread = ident(r.layout.builtinName("reward_spread"))
 	}
 	if entry.metric != nil {
@@ -255,7 +256,7 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 	// outcomesQuery selects the outcomes that have entry.value, instead of those that have the column correct, if the
 	// entry has any metric. So give this copy of the entry an empty one.
 	entry.value = value
-	entry.metric = &loop.Metric{}
+	entry.metric = &space.Metric{}
 	columns := "example AS _example, " + spread + "::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"
 	outcomes := entry.outcomesQuery(r, columns+r.factorColumnsSQL())
 
@@ -266,14 +267,14 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 
 // scanMeasured returns the columns of [evidence.Measured], or nil without rows. The query has the first as its score,
 // and ends with the others.
-func (r *evidenceReader) scanMeasured(ctx context.Context, objective, query string) ([]loop.SampleScores, error) {
-	s := loop.SampleScores{Model: objective, View: evidence.Measured}
+func (r *evidenceReader) scanMeasured(ctx context.Context, objective, query string) ([]evidence.SampleScores, error) {
+	s := evidence.SampleScores{Model: objective, View: evidence.Measured}
 	others := make([][]float64, evidence.MeasuredColumns-1)
 	if err := r.scanScoresAnd(ctx, &s, others, query); err != nil || len(s.Values) == 0 {
 		return nil, err
 	}
 
-	columns := []loop.SampleScores{s}
+	columns := []evidence.SampleScores{s}
 	for _, values := range others {
 		s.Values = values
 		columns = append(columns, s)

@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -39,7 +40,7 @@ func TestStalledViewFailsReads(t *testing.T) {
 		w.addSpace(s)
 		parts := hangingParts{w, make(chan struct{})}
 		v := w.run(t.TempDir(), func(o *Options) { o.Queries.Hold, o.Parts = time.Nanosecond, parts }).latest(w)
-		object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
+		object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent))
 		setAway := func(key string) {
 			w.mu.Lock()
 			defer w.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -17,8 +18,8 @@ func TestTalliesFollowTheRows(t *testing.T) {
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)
 	add := func(campaign string, round int) uint64 {
-		return w.addPart(loop.SampleParts, s.Name, w.samples(s, sample(campaign, loop.Name{Round: round}, 0, 0, 0, loop.Absent),
-			sample(campaign, loop.Name{Round: round, Index: 1}, 0, 0, 0, loop.Absent), sample(campaign, loop.Name{Round: round, Component: 1}, 0, 0, 0, loop.Absent)))
+		return w.addPart(loop.SampleParts, s.Name, w.samples(s, sample(campaign, loop.Name{Round: round}, 0, 0, 0, space.Absent),
+			sample(campaign, loop.Name{Round: round, Index: 1}, 0, 0, 0, space.Absent), sample(campaign, loop.Name{Round: round, Component: 1}, 0, 0, 0, space.Absent)))
 	}
 	check := func(what string, v *running) {
 		t.Helper()
@@ -54,7 +55,7 @@ func TestReviewOfOneSampleReadsLittle(t *testing.T) {
 	var rows []loop.SampleRow
 	for _, campaign := range []string{"flagged", "clean"} {
 		for index := range uint64(50) {
-			rows = append(rows, sample(campaign, loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent))
+			rows = append(rows, sample(campaign, loop.Name{Round: 1, Index: index}, 0, 0, 0, space.Absent))
 		}
 	}
 

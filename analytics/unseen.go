@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"hone/api"
-	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/space"
 )
@@ -27,7 +26,7 @@ const (
 // readUnseenFailures adds the outcomes on samples of the first entry that has any: see [evidence.UnseenFailures].
 // Entries that differ only in their evaluation sets count as one.
 func (r *evidenceReader) readUnseenFailures(ctx context.Context, entries []evidenceEntry) error {
-	if !slices.Contains(r.evidence.Origin, loop.Synthetic) {
+	if !slices.Contains(r.evidence.Origin, evidence.Synthetic) {
 		return nil
 	}
 
@@ -61,13 +60,13 @@ func (r *evidenceReader) unseenQuery(entry evidenceEntry) string {
 		failed = api.Fails(entry.metric, entry.value)
 	}
 	entry.value = "(" + failed + ")::DOUBLE"
-	entry.metric = &loop.Metric{} // as in readMeasured
+	entry.metric = &space.Metric{} // as in readMeasured
 
 	// The samples of a block share all factors but the camera's, which come last.
 	shared := ""
 	for f, factor := range space.WithoutCamera(r.space).Factors {
 		shared += fmt.Sprintf(", _%d", f)
-		if factor.Kind == loop.Numeric {
+		if factor.Kind == space.Numeric {
 			shared += fmt.Sprintf(", _value%d", f)
 		}
 	}

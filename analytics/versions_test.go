@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -32,7 +33,7 @@ func TestVersionsProperty(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		draw := func(name string, low, high int) int { return rapid.IntRange(low, high).Draw(rt, name) }
 		version := func(number int) *loop.Space {
-			s := &loop.Space{Name: "s", Version: number, Tasks: []loop.Task{{Name: "t"}}}
+			s := &loop.Space{Name: "s", Version: number, Tasks: []space.Task{{Name: "t"}}}
 			for _, name := range rapid.Permutation([]string{"a", "B", "c", "d"}).Draw(rt, "names") {
 				if rapid.Bool().Draw(rt, "upper") {
 					name = strings.ToUpper(name)
@@ -45,21 +46,21 @@ func TestVersionsProperty(t *testing.T) {
 
 				switch what {
 				case 0, 1: // a factor, categorical or numeric
-					f := loop.Factor{Name: name, Kind: []loop.Kind{loop.Categorical, loop.Numeric}[what]}
+					f := loop.Factor{Name: name, Kind: []space.Kind{space.Categorical, space.Numeric}[what]}
 					first := draw("first", 0, 2)
 					for l := first; l < first+2; l++ {
 						level := loop.Level{Name: fmt.Sprint("l", l), Target: .5}
-						if f.Kind == loop.Numeric {
+						if f.Kind == space.Numeric {
 							level.Low, level.High = float64(l), float64(l+1)
 						}
 						f.Levels = append(f.Levels, level)
 					}
 					s.Factors = append(s.Factors, f)
 				case 2:
-					s.Tasks[0].Metrics = append(s.Tasks[0].Metrics, loop.Metric{Name: name, Better: loop.Higher})
+					s.Tasks[0].Metrics = append(s.Tasks[0].Metrics, space.Metric{Name: name, Better: space.Higher})
 				case 3:
-					s.Derived = append(s.Derived, loop.Derived{Name: name, Levels: []string{"x", "y"}, Otherwise: 1,
-						Rules: []loop.DerivedRule{{When: []loop.LevelSet{{Factor: 0, Levels: []int{1}}}}}})
+					s.Derived = append(s.Derived, space.Derived{Name: name, Levels: []string{"x", "y"}, Otherwise: 1,
+						Rules: []space.DerivedRule{{When: []space.LevelSet{{Factor: 0, Levels: []int{1}}}}}})
 				}
 			}
 
@@ -75,7 +76,7 @@ func TestVersionsProperty(t *testing.T) {
 				code := loop.Code(draw("code", -2, 1))
 				o.Scenario = append(o.Scenario, code)
 				name := strings.ToLower(s.Factors[f].Name)
-				if code != loop.Unknown {
+				if code != space.Unknown {
 					one.labels[name] = s.Text(f, code)
 				}
 				if v, ok := s.Factors[f].Value(code, 0); ok {

@@ -14,6 +14,9 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -25,12 +28,12 @@ func TestTables(t *testing.T) {
 	w.addSpace(s)
 	row := sample("c", loop.Name{Round: 1, Component: 2, Index: 7, Attempt: 1}, 1, 1, 1, 1)
 	row.Seed = 1<<64 - 1
-	w.addPart(loop.SampleParts, s.Name, w.samples(s, row, sample("c", loop.Name{Domain: loop.Evaluation, Round: 1, Index: 3}, loop.Unknown, loop.Absent, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, row, sample("c", loop.Name{Domain: loopsample.Evaluation, Round: 1, Index: 3}, space.Unknown, space.Absent, 0, space.Absent)))
 	w.addPart(loop.VerdictParts, s.Name, w.verdicts(s, loop.VerdictRow{Campaign: "c", Name: loop.Name{Round: 1, Index: 9}, Worker: "w", Generator: "g@1",
-		Gate: "blank", Reason: "it's blank", Scenario: scenario(0, 0, 0, loop.Absent)}))
+		Gate: "blank", Reason: "it's blank", Scenario: scenario(0, 0, 0, space.Absent)}))
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"},
-		loop.Outcome{Example: "x", Group: "g", Sample: row.Digest, Scenario: []loop.Code{2, 0, 1, 0}, Loss: 1_234_567, HasLoss: true, Origin: loop.Real, Source: loop.SourceTarget, URI: "s3://it's/1"},
-		loop.Outcome{Example: "y", Group: "g", Scenario: []loop.Code{loop.Unknown, loop.Unknown, loop.Unknown, loop.Absent}, Correct: true, Origin: loop.Synthetic}))
+		loop.Outcome{Example: "x", Group: "g", Sample: row.Digest, Scenario: []loop.Code{2, 0, 1, 0}, Loss: 1_234_567, HasLoss: true, Origin: evidence.Real, Source: space.SourceTarget, URI: "s3://it's/1"},
+		loop.Outcome{Example: "y", Group: "g", Scenario: []loop.Code{space.Unknown, space.Unknown, space.Unknown, space.Absent}, Correct: true, Origin: evidence.Synthetic}))
 	v := w.run(t.TempDir()).latest(w)
 
 	equalLines(t, "samples", v.table(`SELECT "select", size, size__level, glove, glove_colour, digest, campaign, round, component, "index", attempt, seed,
@@ -61,7 +64,7 @@ func TestPartsWithoutColumns(t *testing.T) {
 	s := shapes()
 	w.addSpace(s)
 	row := func(example, uri string) loop.Outcome {
-		return loop.Outcome{Example: example, Group: example, Scenario: []loop.Code{0, 0, 0, loop.Absent}, Origin: loop.Real, Source: loop.SourceTarget, URI: uri}
+		return loop.Outcome{Example: example, Group: example, Scenario: []loop.Code{0, 0, 0, space.Absent}, Origin: evidence.Real, Source: space.SourceTarget, URI: uri}
 	}
 	post := loop.Post{ModelLine: "m", Version: "1"}
 
@@ -86,7 +89,7 @@ func TestVoid(t *testing.T) {
 	w.addSpace(s)
 	var rows []loop.SampleRow
 	for i := range uint64(5) {
-		rows = append(rows, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent))
+		rows = append(rows, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, space.Absent))
 	}
 	object := w.samples(s, rows...)
 	first := w.addPart(loop.SampleParts, s.Name, object, 1, 3)
@@ -101,7 +104,7 @@ func TestVoid(t *testing.T) {
 	equalLines(t, "void later", v.table(count), []string{"2|2", "3|1"})
 
 	// Two posts of equal rows both count (C22).
-	posts := w.outcomes(s, loop.Post{ModelLine: "m", Version: "1"}, loop.Outcome{Example: "x", Group: "x", Scenario: scenario(0, 0, 0, 0).Codes, Origin: loop.Real, Source: loop.SourceTarget})
+	posts := w.outcomes(s, loop.Post{ModelLine: "m", Version: "1"}, loop.Outcome{Example: "x", Group: "x", Scenario: scenario(0, 0, 0, 0).Codes, Origin: evidence.Real, Source: space.SourceTarget})
 	w.addPart(loop.OutcomeParts, s.Name, posts)
 	w.addPart(loop.OutcomeParts, s.Name, posts)
 	v.latest(w)
@@ -119,7 +122,7 @@ func TestReopen(t *testing.T) {
 	total := uint64(0)
 	for step := range 4 {
 		for range 3 {
-			w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: total}, 0, 0, 0, loop.Absent),
+			w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: total}, 0, 0, 0, space.Absent),
 				sample("c", loop.Name{Round: 1, Index: total + 1}, 1, 1, 1, 0)))
 			total += 2
 		}
@@ -177,7 +180,7 @@ func TestLogIsEmptiedInQuiet(t *testing.T) {
 		if err := f.advance(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 1, Index: uint64(len(logged))}, 0, 0, 0, loop.Absent)))
+		w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 1, Index: uint64(len(logged))}, 0, 0, 0, space.Absent)))
 	}
 
 	if err := f.close(); err != nil {
@@ -193,7 +196,7 @@ func TestBatchIsAtomic(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent)))
 	dir := t.TempDir()
 	st, _, err := openStore(t.Context(), filepath.Join(dir, "x.duckdb"), "threads=1", "test")
 	if err != nil {
@@ -226,7 +229,7 @@ func TestRebuild(t *testing.T) {
 		s := shapes()
 		w.addSpace(s)
 		for i := range uint64(6) {
-			w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
+			w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, space.Absent)))
 		}
 
 		dir := t.TempDir()
@@ -314,12 +317,12 @@ func TestMissingPart(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	kept := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
+	kept := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent))
 	w.addPart(loop.SampleParts, s.Name, kept)
-	lost := w.samples(s, sample("c", loop.Name{Round: 1, Index: 1}, 0, 0, 0, loop.Absent))
+	lost := w.samples(s, sample("c", loop.Name{Round: 1, Index: 1}, 0, 0, 0, space.Absent))
 	w.lose(lost.Key, true)
 	w.addPart(loop.SampleParts, s.Name, lost)
-	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: 2}, 0, 0, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: 2}, 0, 0, 0, space.Absent)))
 	v := w.run(t.TempDir())
 	if err := v.Wait(t.Context(), 2); err != nil {
 		t.Fatal(err)
@@ -350,9 +353,9 @@ func TestPartAway(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	kept := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
+	kept := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent))
 	w.addPart(loop.SampleParts, s.Name, kept)
-	late := w.samples(s, sample("c", loop.Name{Round: 1, Index: 1}, 0, 0, 0, loop.Absent))
+	late := w.samples(s, sample("c", loop.Name{Round: 1, Index: 1}, 0, 0, 0, space.Absent))
 	w.away = late.Key
 	w.addPart(loop.SampleParts, s.Name, late)
 	v := w.run(t.TempDir())
@@ -378,7 +381,7 @@ func TestPartOfOtherLength(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
+	object := w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent))
 	object.Rows = 2
 	w.addPart(loop.SampleParts, s.Name, object)
 	v := w.run(t.TempDir())
@@ -394,7 +397,7 @@ func TestPartsOfOtherLengths(t *testing.T) {
 	s := shapes()
 	w.addSpace(s)
 	row := func(index uint64) loop.SampleRow {
-		return sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent)
+		return sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, space.Absent)
 	}
 	short, long := w.samples(s, row(0)), w.samples(s, row(1), row(2))
 	short.Rows, long.Rows = 2, 1
@@ -440,7 +443,7 @@ func TestGather(t *testing.T) {
 	w.addSpace(shapes())
 	v := w.run(t.TempDir(), func(o *Options) { o.BatchDelay = time.Hour }).latest(w)
 	for index := range uint64(3) {
-		w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent)))
+		w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, space.Absent)))
 		v.latest(w)
 	}
 }
@@ -472,7 +475,7 @@ func TestDirectoryNames(t *testing.T) {
 
 	s := shapes()
 	w.addSpace(s)
-	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent)))
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent)))
 	dir := filepath.Join(t.TempDir(), "it's [a] *dir* 🙂 &x=1;")
 	v := w.run(dir).latest(w)
 	if a, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples", 2, 0); err != nil || fmt.Sprint(a.Rows) != "[[1]]" {

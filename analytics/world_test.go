@@ -22,6 +22,8 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // world is a catalogue and a lake that hold whatever a test puts there. It
@@ -262,7 +264,7 @@ func factorColumns(s *loop.Space) []string {
 	var columns []string
 	for _, c := range s.Columns() {
 		name := c.Name
-		if c.Kind == loop.Numeric {
+		if c.Kind == space.Numeric {
 			columns = append(columns, ident(name)+" DOUBLE")
 			name += levelSuffix
 		}
@@ -274,7 +276,7 @@ func factorColumns(s *loop.Space) []string {
 func factorValues(s *loop.Space, scenario loop.Scenario) []driver.Value {
 	var values []driver.Value
 	for f, code := range scenario.Codes {
-		if s.Factors[f].Kind == loop.Numeric {
+		if s.Factors[f].Kind == space.Numeric {
 			if x, ok := s.Value(f, scenario); ok {
 				values = append(values, x)
 			} else {
@@ -282,7 +284,7 @@ func factorValues(s *loop.Space, scenario loop.Scenario) []driver.Value {
 			}
 		}
 
-		if code == loop.Unknown {
+		if code == space.Unknown {
 			values = append(values, nil)
 		} else {
 			values = append(values, s.Text(f, code))
@@ -367,7 +369,7 @@ func (w *world) outcomes(s *loop.Space, post loop.Post, rows ...loop.Outcome) lo
 			case c.Type == loop.OutcomeTime:
 				value = int64(v.Number)
 			case c.Type == loop.OutcomeExact:
-				value = int64(math.RoundToEven(v.Number * loop.MicroUnits))
+				value = int64(math.RoundToEven(v.Number * evidence.MicroUnits))
 			default:
 				value = v.Number
 			}
@@ -510,13 +512,13 @@ func (r *running) table(query string, args ...any) []string {
 // conditional one.
 func shapes() *loop.Space {
 	return &loop.Space{Name: "shapes", Version: 1, Factors: []loop.Factor{
-		{Name: "select", Kind: loop.Categorical, Levels: []loop.Level{{Name: `it's "low"`, Target: .5}, {Name: "🙂", Target: .25}, {Name: "null", Target: .25}}},
-		{Name: "size", Kind: loop.Numeric, Levels: []loop.Level{{Name: "small", Target: .5, Low: 0, High: 1.5}, {Name: "large", Target: .5, Low: 1.5, High: 10}}},
-		{Name: "glove", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "no", Target: .5}, {Name: "yes", Target: .5}}},
-		{Name: "glove_colour", Kind: loop.Categorical, Levels: []loop.Level{{Name: "red", Target: .5}, {Name: "; DROP TABLE spaces; --", Target: .5}},
-			When: &loop.LevelSet{Factor: 2, Levels: []int{1}}},
-	}, Derived: []loop.Derived{{Name: "visible", Levels: []string{"no", "yes"}, Otherwise: 1, Rules: []loop.DerivedRule{
-		{When: []loop.LevelSet{{Factor: 0, Levels: []int{0}}, {Factor: 3, Levels: []int{1}}}}}}}}
+		{Name: "select", Kind: space.Categorical, Levels: []loop.Level{{Name: `it's "low"`, Target: .5}, {Name: "🙂", Target: .25}, {Name: "null", Target: .25}}},
+		{Name: "size", Kind: space.Numeric, Levels: []loop.Level{{Name: "small", Target: .5, Low: 0, High: 1.5}, {Name: "large", Target: .5, Low: 1.5, High: 10}}},
+		{Name: "glove", Kind: space.Ordinal, Levels: []loop.Level{{Name: "no", Target: .5}, {Name: "yes", Target: .5}}},
+		{Name: "glove_colour", Kind: space.Categorical, Levels: []loop.Level{{Name: "red", Target: .5}, {Name: "; DROP TABLE spaces; --", Target: .5}},
+			When: &space.LevelSet{Factor: 2, Levels: []int{1}}},
+	}, Derived: []space.Derived{{Name: "visible", Levels: []string{"no", "yes"}, Otherwise: 1, Rules: []space.DerivedRule{
+		{When: []space.LevelSet{{Factor: 0, Levels: []int{0}}, {Factor: 3, Levels: []int{1}}}}}}}}
 }
 
 func digestOf(n uint64) loop.Digest { return sha256.Sum256(fmt.Append(nil, n)) }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // The same question gets the same rows, whatever the time zone of the machine is.
@@ -17,7 +18,7 @@ func TestTimeZone(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))) // committed at 22:13:22
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, space.Absent))) // committed at 22:13:22
 	v := w.run(t.TempDir()).latest(w)
 	if _, err := v.Query(t.Context(), "SELECT 1", 2, 0); err != nil { // there is a copy now
 		t.Fatal(err)

@@ -14,13 +14,13 @@ import (
 // to a normal distribution around each class's mean.
 func bellRound(means []float64, deviation float64) (*loop.Space, *loop.Round) {
 	class := loop.Factor{Name: "class", Levels: []loop.Level{{Name: "a", Target: .99}, {Name: "b", Target: .01}}}
-	x := loop.Factor{Name: "x", Kind: loop.Numeric}
+	x := loop.Factor{Name: "x", Kind: space.Numeric}
 	for l := range 4 {
 		x.Levels = append(x.Levels, loop.Level{Name: fmt.Sprint(l), Low: float64(2 * l), High: float64(2*l + 2), Target: .25})
 	}
 	s := &loop.Space{Name: "s", Factors: []loop.Factor{class, x}}
 
-	tilted := loop.TiltedFactor{Factor: 1}
+	tilted := space.TiltedFactor{Factor: 1}
 	for _, mean := range means {
 		odds := make([]float64, 4)
 		shape := make([]float64, 32)
@@ -32,7 +32,7 @@ func bellRound(means []float64, deviation float64) (*loop.Space, *loop.Round) {
 		tilted.Odds = append(tilted.Odds, odds)
 		tilted.Shape = append(tilted.Shape, shape)
 	}
-	tilt := &loop.Tilt{By: new(0), Floor: .02, Steps: 4, Factors: []loop.TiltedFactor{tilted}}
+	tilt := &space.Tilt{By: new(0), Floor: .02, Steps: 4, Factors: []space.TiltedFactor{tilted}}
 	return s, &loop.Round{Base: space.TargetMarginals(s), Tilt: tilt}
 }
 
@@ -72,12 +72,12 @@ func TestAdviceOnAnAccumulatedTilt(t *testing.T) {
 func TestAdviceStaysWithinLimits(t *testing.T) {
 	for name, c := range map[string]struct {
 		mean   float64
-		limits loop.Limits
+		limits space.Limits
 		want   string
 	}{
-		"an extension stops at the limit": {8, loop.Limits{High: new(10.0)}, "extend to 5.8..10;"},
-		"an end at its limit stays":       {8, loop.Limits{High: new(8.0)}, "narrow to 5.8..8;"},
-		"an open end may pass 0":          {0, loop.Limits{High: new(8.0)}, "extend to -8..2.2;"},
+		"an extension stops at the limit": {8, space.Limits{High: new(10.0)}, "extend to 5.8..10;"},
+		"an end at its limit stays":       {8, space.Limits{High: new(8.0)}, "narrow to 5.8..8;"},
+		"an open end may pass 0":          {0, space.Limits{High: new(8.0)}, "extend to -8..2.2;"},
 	} {
 		s, round := bellRound([]float64{c.mean}, 1)
 		s.Factors[1].Limits = &c.limits
@@ -89,7 +89,7 @@ func TestAdviceStaysWithinLimits(t *testing.T) {
 
 func TestAdviceKeepsBinsThatTheSpaceRefersTo(t *testing.T) {
 	s, round := bellRound([]float64{8}, 1)
-	s.Risks = []loop.Risk{{Slice: loop.Slice{{Factor: 1, Level: 0}}, Weight: 2}}
+	s.Risks = []space.Risk{{Slice: loop.Slice{{Factor: 1, Level: 0}}, Weight: 2}}
 
 	if got, want := summarise(newAdvice(s, round)), "extend to 0..16;"; got != want {
 		t.Errorf("%q, want %q", got, want)
@@ -117,7 +117,7 @@ func TestCameraFactorGetsOneRangeWithinTheCameraLimits(t *testing.T) {
 
 func TestAdviceIgnoresTheOddsOfForbiddenLevels(t *testing.T) {
 	s, round := bellRound([]float64{8}, 1)
-	s.Constraints = []loop.Constraint{{When: []loop.LevelSet{{Factor: 1, Levels: []int{3}}}}}
+	s.Constraints = []space.Constraint{{When: []space.LevelSet{{Factor: 1, Levels: []int{3}}}}}
 
 	advice := newAdvice(s, round)
 	if len(advice.Narrow) > 0 || advice.Wide[0].Low > 5 {

@@ -3,7 +3,7 @@ package api
 import (
 	"context"
 
-	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // DatasetImpact is the response to GET /v1/datasets/NAME/VERSION/impact. It compares the models trained on two
@@ -26,12 +26,12 @@ type DatasetImpact struct {
 
 // ImpactSlice compares two sets of models on one slice.
 type ImpactSlice struct {
-	Name       string        `json:"name" example:"light=low ∧ glove=yes"`
-	Examples   int64         `json:"examples" doc:"The number of evaluation examples, on the side that has fewer"`
-	A          float64       `json:"a" doc:"The failure rate of the models that were trained on A"`
-	B          float64       `json:"b"`
-	Difference loop.Interval `json:"difference" doc:"B's failure rate minus A's. The overall interval is a 95% confidence interval. Those of slices are widened to keep the false discovery rate at 5%"`
-	Differs    bool          `json:"differs" doc:"Whether the interval excludes 0"`
+	Name       string            `json:"name" example:"light=low ∧ glove=yes"`
+	Examples   int64             `json:"examples" doc:"The number of evaluation examples, on the side that has fewer"`
+	A          float64           `json:"a" doc:"The failure rate of the models that were trained on A"`
+	B          float64           `json:"b"`
+	Difference evidence.Interval `json:"difference" doc:"B's failure rate minus A's. The overall interval is a 95% confidence interval. Those of slices are widened to keep the false discovery rate at 5%"`
+	Differs    bool              `json:"differs" doc:"Whether the interval excludes 0"`
 }
 
 // DatasetImpact compares the models that were trained on two dataset versions. with is NAME or NAME@VERSION. A

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Dataset is one published version of a dataset.
@@ -117,7 +118,7 @@ func ValidExample(name string) bool {
 
 // ImportedUnit returns the unit under which an import into the dataset name stages the samples from index first on. An
 // import has no campaign or rounds, so the dataset's name and round 1 stand in for them: see [Import].
-func ImportedUnit(name string, domain loop.Domain, first uint64, samples int) loop.Unit {
+func ImportedUnit(name string, domain sample.Domain, first uint64, samples int) loop.Unit {
 	return loop.Unit{
 		Campaign: name,
 		Domain:   domain,

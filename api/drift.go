@@ -7,6 +7,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // Terms in this file: the target is the distribution that a space expects in deployment. A share is a fraction from 0
@@ -91,7 +92,7 @@ const maxPairLevels = 3
 
 // AddTogether adds the drift of factor pairs and of slices. Pairs that have not drifted are left out. Infinite
 // evidence is capped, because JSON cannot represent it.
-func (d *Drift) AddTogether(space *loop.Space, pairs []loop.PairDrift, slices []loop.SliceDrift) {
+func (d *Drift) AddTogether(space *loop.Space, pairs []loopspace.PairDrift, slices []loopspace.SliceDrift) {
 	for _, from := range pairs {
 		if !from.Drifted {
 			continue
@@ -142,9 +143,9 @@ type NewValue struct {
 	Things float64 `json:"things"`
 }
 
-// DriftOf converts a loop.Drift to its API form. Infinite evidence is capped, because JSON cannot represent it. The
+// DriftOf converts a space.Drift to its API form. Infinite evidence is capped, because JSON cannot represent it. The
 // caller sets Sources, From, Until and the Uses, and adds Pairs and Slices with [Drift.AddTogether].
-func DriftOf(space *loop.Space, d *loop.Drift) Drift {
+func DriftOf(space *loop.Space, d *loopspace.Drift) Drift {
 	out := Drift{
 		Space:   space.Name,
 		Version: space.Version,
@@ -191,7 +192,7 @@ func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 
 	// List the factors without observations, unless nothing at all was observed.
 	for f := range space.Factors {
-		isObserved := slices.ContainsFunc(d.Factors, func(other loop.FactorDrift) bool { return other.Factor == f })
+		isObserved := slices.ContainsFunc(d.Factors, func(other loopspace.FactorDrift) bool { return other.Factor == f })
 		if len(d.Factors) > 0 && !isObserved {
 			out.Unobserved = append(out.Unobserved, space.Factors[f].Name)
 		}

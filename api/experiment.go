@@ -3,7 +3,7 @@ package api
 import (
 	"context"
 
-	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // Experiment is the response to GET /v1/experiments/NAME. It compares campaigns that differ only in their policy, in
@@ -38,18 +38,18 @@ type ExperimentArm struct {
 // ExperimentModel is the performance of a model line's newest sealed version on a task. Fails and Yield are both
 // failure rates, on different examples: Fails on those that resemble deployment, and Yield on those that the arm chose.
 type ExperimentModel struct {
-	Model      string         `json:"model" doc:"LINE@VERSION" example:"detector.control@7"`
-	Task       string         `json:"task,omitempty"`
-	Metric     string         `json:"metric,omitempty" doc:"The metric whose threshold defines a failure. If omitted, the posted correct column does"`
-	EvalSet    string         `json:"eval_set,omitempty" doc:"The evaluation set of fails, accuracy and difference; - for outcomes without a set"`
-	HeldOut    bool           `json:"held_out,omitempty" doc:"True if the set is not training data, and no decision has used it"`
-	Verdict    string         `json:"verdict,omitempty" doc:"The comparison of this one model with the control's, as a sentence. With several seeds, see the experiment's verdicts"`
-	Rows       int64          `json:"rows" doc:"The number of outcomes that fails is computed from"`
-	Fails      *loop.Interval `json:"fails,omitempty" doc:"The failure rate on examples drawn from the target distribution"`
-	Accuracy   *loop.Interval `json:"accuracy,omitempty" doc:"1 minus fails"`
-	Difference *loop.Interval `json:"difference,omitempty" doc:"The model's failure rate minus that of the control's model. The interval is about these two models, and leaves out the variation between training runs. Omitted if they were evaluated on different examples"`
-	Paired     int64          `json:"paired,omitempty" doc:"The number of outcomes paired by example for the difference; 0 if the models were evaluated on different examples"`
-	Yield      *loop.Interval `json:"yield,omitempty" doc:"The failure rate on examples that were drawn from the arm's own mixture"`
+	Model      string             `json:"model" doc:"LINE@VERSION" example:"detector.control@7"`
+	Task       string             `json:"task,omitempty"`
+	Metric     string             `json:"metric,omitempty" doc:"The metric whose threshold defines a failure. If omitted, the posted correct column does"`
+	EvalSet    string             `json:"eval_set,omitempty" doc:"The evaluation set of fails, accuracy and difference; - for outcomes without a set"`
+	HeldOut    bool               `json:"held_out,omitempty" doc:"True if the set is not training data, and no decision has used it"`
+	Verdict    string             `json:"verdict,omitempty" doc:"The comparison of this one model with the control's, as a sentence. With several seeds, see the experiment's verdicts"`
+	Rows       int64              `json:"rows" doc:"The number of outcomes that fails is computed from"`
+	Fails      *evidence.Interval `json:"fails,omitempty" doc:"The failure rate on examples drawn from the target distribution"`
+	Accuracy   *evidence.Interval `json:"accuracy,omitempty" doc:"1 minus fails"`
+	Difference *evidence.Interval `json:"difference,omitempty" doc:"The model's failure rate minus that of the control's model. The interval is about these two models, and leaves out the variation between training runs. Omitted if they were evaluated on different examples"`
+	Paired     int64              `json:"paired,omitempty" doc:"The number of outcomes paired by example for the difference; 0 if the models were evaluated on different examples"`
+	Yield      *evidence.Interval `json:"yield,omitempty" doc:"The failure rate on examples that were drawn from the arm's own mixture"`
 }
 
 // Experiment compares the arms of an experiment.

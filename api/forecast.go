@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // Forecast is the response to GET /v1/campaigns/NAME/forecast. It extrapolates learning curves.
@@ -103,13 +104,13 @@ type SliceForecast struct {
 	Estimated bool              `json:"estimated,omitempty" doc:"Whether the slice's numbers of samples are estimated from about 50,000 of the campaign's samples"`
 	Outlook   loop.Outlook      `json:"outlook" enum:"pays,no longer pays,looks unlearnable,too little evidence"`
 	// Now, Then, Gain and Best are nil if there are too few versions or rows to fit a curve.
-	Now      *loop.Interval  `json:"now,omitempty" doc:"The fitted failure rate of the latest version, with its 90% interval"`
-	Then     *loop.Interval  `json:"then,omitempty" doc:"The expected failure rate after the additional samples"`
-	Gain     *loop.Interval  `json:"gain,omitempty" doc:"The expected reduction in the failure rate"`
-	Best     *loop.Interval  `json:"best,omitempty" doc:"The expected failure rate after 1,000 samples of this slice alone. This best case determines the outlook"`
-	Sentence string          `json:"sentence"`
-	Curve    []ForecastPoint `json:"curve" doc:"The learning curve: one point per sealed version, oldest first"`
-	Examples []Failure       `json:"examples,omitempty" doc:"For a slice that looks unlearnable: some failures of the latest version, for inspection"`
+	Now      *evidence.Interval `json:"now,omitempty" doc:"The fitted failure rate of the latest version, with its 90% interval"`
+	Then     *evidence.Interval `json:"then,omitempty" doc:"The expected failure rate after the additional samples"`
+	Gain     *evidence.Interval `json:"gain,omitempty" doc:"The expected reduction in the failure rate"`
+	Best     *evidence.Interval `json:"best,omitempty" doc:"The expected failure rate after 1,000 samples of this slice alone. This best case determines the outlook"`
+	Sentence string             `json:"sentence"`
+	Curve    []ForecastPoint    `json:"curve" doc:"The learning curve: one point per sealed version, oldest first"`
+	Examples []Failure          `json:"examples,omitempty" doc:"For a slice that looks unlearnable: some failures of the latest version, for inspection"`
 }
 
 // Learned describes the subject of the forecast: model line, task and metric.

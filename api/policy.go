@@ -5,7 +5,8 @@ import (
 	"net/url"
 
 	"hone/internal/humanize"
-	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
 )
 
 // A policy decides each round's mixture: the share of the samples that each slice of the space gets. It boosts slices
@@ -68,11 +69,11 @@ type Release struct {
 
 // PolicyDiff is the difference between two versions of a policy.
 type PolicyDiff struct {
-	Name    string              `json:"name"`
-	From    int                 `json:"from" doc:"The version compared from"`
-	To      int                 `json:"to" doc:"The version compared to"`
-	Changes []loop.PolicyChange `json:"changes" doc:"The changed keys in document order, with defaults made explicit"`
-	Text    string              `json:"text,omitempty" doc:"A unified diff of the documents, including comments"`
+	Name    string                `json:"name"`
+	From    int                   `json:"from" doc:"The version compared from"`
+	To      int                   `json:"to" doc:"The version compared to"`
+	Changes []decide.PolicyChange `json:"changes" doc:"The changed keys in document order, with defaults made explicit"`
+	Text    string                `json:"text,omitempty" doc:"A unified diff of the documents, including comments"`
 }
 
 // PolicyEdited is the response to a policy edit: the new version and its diff.
@@ -83,12 +84,12 @@ type PolicyEdited struct {
 
 // PolicyVersion is one version of a policy's history.
 type PolicyVersion struct {
-	Version int                 `json:"version"`
-	At      string              `json:"at" format:"date-time"`
-	Owner   string              `json:"owner,omitempty"`
-	Author  string              `json:"author,omitempty" doc:"Who created the version"`
-	Reason  string              `json:"reason,omitempty" doc:"Why it was created"`
-	Changes []loop.PolicyChange `json:"changes,omitempty" doc:"Changes from the previous version. Omitted for the first"`
+	Version int                   `json:"version"`
+	At      string                `json:"at" format:"date-time"`
+	Owner   string                `json:"owner,omitempty"`
+	Author  string                `json:"author,omitempty" doc:"Who created the version"`
+	Reason  string                `json:"reason,omitempty" doc:"Why it was created"`
+	Changes []decide.PolicyChange `json:"changes,omitempty" doc:"Changes from the previous version. Omitted for the first"`
 }
 
 // PolicyHistory is the response to GET /v1/policies/NAME/history, from the first version. A space has the same.
@@ -190,10 +191,10 @@ type CanaryRound struct {
 
 // CanaryArms holds the results of both arms.
 type CanaryArms struct {
-	Stable  CanaryYield    `json:"stable"`
-	Canary  CanaryYield    `json:"canary"`
-	Above   *loop.Interval `json:"above,omitempty" doc:"The canary's failure rate minus the stable version's, with a 95% confidence interval"`
-	Refused string         `json:"refused,omitempty" doc:"Why the difference could not be estimated"`
+	Stable  CanaryYield        `json:"stable"`
+	Canary  CanaryYield        `json:"canary"`
+	Above   *evidence.Interval `json:"above,omitempty" doc:"The canary's failure rate minus the stable version's, with a 95% confidence interval"`
+	Refused string             `json:"refused,omitempty" doc:"Why the difference could not be estimated"`
 }
 
 // CanaryYield holds the results of one arm. Unknown values are omitted. A high failure rate (the "yield") is good: it

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // The states of a proposal.
@@ -53,8 +54,8 @@ type Rule struct {
 // Amend changes a proposal.
 type Amend struct {
 	Rule
-	Pins []loop.Override `json:"pins,omitempty" maxItems:"100" doc:"Slices and their fixed shares in this round. Author and reason default to those of the amendment"`
-	Bans []loop.Override `json:"bans,omitempty" maxItems:"100" doc:"Slices that this round must not boost or probe"`
+	Pins []space.Override `json:"pins,omitempty" maxItems:"100" doc:"Slices and their fixed shares in this round. Author and reason default to those of the amendment"`
+	Bans []space.Override `json:"bans,omitempty" maxItems:"100" doc:"Slices that this round must not boost or probe"`
 
 	Scenarios []map[string]any `json:"scenarios,omitempty" maxItems:"10000" doc:"Under the strategy submitted, the scenario of each sample: a level or an exact number by factor. Omitted factors are drawn from the target"`
 }
@@ -114,17 +115,17 @@ type Price struct {
 // deployment, and the base is the component that covers the whole space. Damped and quarantined slices are listed in
 // [Decision].Memory.
 type Guards struct {
-	Floor       float64         `json:"floor" doc:"How far the base is shifted from the target towards the uniform distribution"`
-	MinimumRows int             `json:"minimum_rows" doc:"The minimum number of outcomes needed to boost a slice"`
-	Base        float64         `json:"base" doc:"The minimum share of the base"`
-	Boosted     float64         `json:"boosted" doc:"The maximum total share of boosted slices"`
-	Cap         float64         `json:"cap" doc:"The maximum share of one slice"`
-	TrustRegion float64         `json:"trust_region" doc:"The maximum KL divergence from the previous mixture, in nats"`
-	KL          float64         `json:"kl" doc:"This round's KL divergence from the previous mixture. The tilt and the replay are exempt"`
-	Step        float64         `json:"step" doc:"The fraction of the step towards the mixture that the evidence calls for"`
-	Protected   []Held          `json:"protected,omitempty" doc:"Slices for which the space requires a minimum share"`
-	Pins        []loop.Override `json:"pins,omitempty" doc:"Slices with a share fixed by a user, in the policy or for this round"`
-	Bans        []loop.Override `json:"bans,omitempty" doc:"Slices that a user excluded from boosting"`
+	Floor       float64          `json:"floor" doc:"How far the base is shifted from the target towards the uniform distribution"`
+	MinimumRows int              `json:"minimum_rows" doc:"The minimum number of outcomes needed to boost a slice"`
+	Base        float64          `json:"base" doc:"The minimum share of the base"`
+	Boosted     float64          `json:"boosted" doc:"The maximum total share of boosted slices"`
+	Cap         float64          `json:"cap" doc:"The maximum share of one slice"`
+	TrustRegion float64          `json:"trust_region" doc:"The maximum KL divergence from the previous mixture, in nats"`
+	KL          float64          `json:"kl" doc:"This round's KL divergence from the previous mixture. The tilt and the replay are exempt"`
+	Step        float64          `json:"step" doc:"The fraction of the step towards the mixture that the evidence calls for"`
+	Protected   []Held           `json:"protected,omitempty" doc:"Slices for which the space requires a minimum share"`
+	Pins        []space.Override `json:"pins,omitempty" doc:"Slices with a share fixed by a user, in the policy or for this round"`
+	Bans        []space.Override `json:"bans,omitempty" doc:"Slices that a user excluded from boosting"`
 }
 
 // Held is a protected slice, for which the space requires a minimum share.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // The queues of a campaign's review: the reasons for which a sample is queued.
@@ -141,13 +142,13 @@ func (c *Client) ReviewFiles(ctx context.Context, campaign string, item *ReviewI
 	defer resp.Body.Close()
 
 	// The response is a tar of one sample. ReadSample takes it without the blocks that end a tar.
-	trailerBytes := len(loop.AppendEnd(nil))
-	tar, err := io.ReadAll(io.LimitReader(resp.Body, int64(loop.MaxSampleBytes+trailerBytes)))
+	trailerBytes := len(sample.AppendEnd(nil))
+	tar, err := io.ReadAll(io.LimitReader(resp.Body, int64(sample.MaxSampleBytes+trailerBytes)))
 	if err != nil {
 		return nil, fmt.Errorf("download %s: %w", item.Sample, err)
 	}
 
-	_, members, digest, err := loop.ReadSample(tar[:max(0, len(tar)-trailerBytes)], loop.MaxSampleBytes)
+	_, members, digest, err := sample.ReadSample(tar[:max(0, len(tar)-trailerBytes)], sample.MaxSampleBytes)
 	if err != nil {
 		return nil, fmt.Errorf("download %s: %w", item.Sample, err)
 	}

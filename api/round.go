@@ -10,7 +10,9 @@ import (
 
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/evidence"
 	"hone/loop/roundnote"
+	"hone/loop/sample"
 	spaces "hone/loop/space"
 )
 
@@ -71,7 +73,7 @@ type Decision struct {
 	Photographs []FollowedPhotographs `json:"photographs,omitempty" doc:"The recent photographs that have steered the round"`
 	TiltMoved   []TargetMove          `json:"tilt_moved,omitempty" doc:"The drawing probabilities that the photographs moved most"`
 
-	SpaceChanges []loop.PolicyChange `json:"space_changes,omitempty" doc:"How the space differs from the previous round's, if it does in more than its target"`
+	SpaceChanges []decide.PolicyChange `json:"space_changes,omitempty" doc:"How the space differs from the previous round's, if it does in more than its target"`
 }
 
 // FollowedPhotographs lists the versions of a dataset that a round has compared its samples with.
@@ -151,7 +153,7 @@ type Component struct {
 	Source   string            `json:"source,omitempty" enum:"target,mixture,probe,pinned" doc:"What an evaluation component was drawn from"`
 	Canary   bool              `json:"canary,omitempty" doc:"Whether it belongs to the canary arm"`
 	Accepted float64           `json:"accepted,omitempty" doc:"The exact fraction of draws that satisfy the space's constraints. Omitted if the space has no constraints"`
-	Reason   *loop.Reason      `json:"reason,omitempty" doc:"The evidence for a boost, with a summary sentence"`
+	Reason   *spaces.Reason    `json:"reason,omitempty" doc:"The evidence for a boost, with a summary sentence"`
 	Signal   string            `json:"signal,omitempty" example:"weak_classes" doc:"The signal that caused it; for a tilted base, the first signal of the tilt"`
 
 	Positions []int `json:"positions,omitempty" doc:"If a job submitted its scenarios: the position in the submission of each sample, by index"`
@@ -191,9 +193,9 @@ const shareScale = 1 << 32
 
 // NewDecision converts a round to its API form. space must be the version that the round was decided for.
 func NewDecision(space *loop.Space, round *loop.Round) *Decision {
-	var sampler *loop.Sampler
+	var sampler *spaces.Sampler
 	if len(space.Constraints) > 0 {
-		sampler, _ = loop.NewSampler(space, round) // a decided round has a valid sampler; otherwise Accepted is omitted
+		sampler, _ = spaces.NewSampler(space, round) // a decided round has a valid sampler; otherwise Accepted is omitted
 	}
 
 	components := []Component{}
@@ -217,7 +219,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		// replay also has a Cover (a list of slices that its samples cycle through), so it is tested first.
 		if c.Replay {
 			out.Name = ReplayName
-		} else if c.Over == loop.OverCurriculum && c.Reason != nil {
+		} else if c.Over == spaces.OverCurriculum && c.Reason != nil {
 			out.Name = "curriculum"
 		} else if len(c.Cover) > 0 {
 			out.Name = "coverage"
@@ -288,8 +290,8 @@ func newCanaryArm(space *loop.Space, round *loop.Round) *CanaryArm {
 	return &CanaryArm{
 		PolicyVersion: canary.PolicyVersion,
 		Strategy:      canary.Strategy,
-		Share:         float64(canary.Share) / loop.MicroUnits, // in millionths, unlike a component's share
-		Quota:         canaryArm.Quota(loop.Train),
+		Share:         float64(canary.Share) / evidence.MicroUnits, // in millionths, unlike a component's share
+		Quota:         canaryArm.Quota(sample.Train),
 		Step:          canary.Step,
 		KL:            canary.KL,
 		Memory:        newMemory(space, canary.Memory.Slices),
@@ -299,7 +301,7 @@ func newCanaryArm(space *loop.Space, round *loop.Round) *CanaryArm {
 	}
 }
 
-func newTwins(space *loop.Space, twins []loop.Twin) (out []Twin) {
+func newTwins(space *loop.Space, twins []spaces.Twin) (out []Twin) {
 	for _, t := range twins {
 		out = append(out, Twin{
 			Name:          space.Describe(t.Slice),
@@ -315,7 +317,7 @@ func newTwins(space *loop.Space, twins []loop.Twin) (out []Twin) {
 }
 
 // newMemory converts the remembered slices of a round or of its canary to their API form.
-func newMemory(space *loop.Space, remembered []loop.Remembered) (out []Memory) {
+func newMemory(space *loop.Space, remembered []spaces.Remembered) (out []Memory) {
 	for _, r := range remembered {
 		out = append(out, Memory{
 			Name:        space.Describe(r.Slice),
@@ -389,15 +391,15 @@ type Replay struct {
 	Round     int    `json:"round" doc:"From 1"`
 	Identical bool   `json:"identical" doc:"Whether the same inputs produced the same canonical bytes"`
 	// Digest and Replayed are equal if and only if the bytes are.
-	Digest        loop.Digest       `json:"digest" doc:"Digest of the original round's canonical bytes"`
-	Replayed      *loop.Digest      `json:"replayed,omitempty" doc:"Digest of the recomputed round. Omitted if it could not be recomputed"`
-	Evidence      string            `json:"evidence" enum:"none,intact,altered,missing" doc:"The state of the evidence object in the lake. It is intact if its hash matches the round's record. Altered or missing evidence prevents recomputing the round"`
-	Sequence      uint64            `json:"sequence" doc:"The sequence of the evidence"`
-	Differences   []loop.Difference `json:"differences,omitempty" doc:"The first differences between the two rounds"`
-	ShareDistance float64           `json:"share_distance,omitempty" doc:"The largest difference of a training component's share, as a fraction"`
-	Problem       string            `json:"problem,omitempty" doc:"Why the round could not be recomputed"`
-	DecidedBy     *Build            `json:"decided_by,omitempty" doc:"The build that decided the round, if recorded"`
-	ReplayedBy    Build             `json:"replayed_by"`
+	Digest        loop.Digest         `json:"digest" doc:"Digest of the original round's canonical bytes"`
+	Replayed      *loop.Digest        `json:"replayed,omitempty" doc:"Digest of the recomputed round. Omitted if it could not be recomputed"`
+	Evidence      string              `json:"evidence" enum:"none,intact,altered,missing" doc:"The state of the evidence object in the lake. It is intact if its hash matches the round's record. Altered or missing evidence prevents recomputing the round"`
+	Sequence      uint64              `json:"sequence" doc:"The sequence of the evidence"`
+	Differences   []spaces.Difference `json:"differences,omitempty" doc:"The first differences between the two rounds"`
+	ShareDistance float64             `json:"share_distance,omitempty" doc:"The largest difference of a training component's share, as a fraction"`
+	Problem       string              `json:"problem,omitempty" doc:"Why the round could not be recomputed"`
+	DecidedBy     *Build              `json:"decided_by,omitempty" doc:"The build that decided the round, if recorded"`
+	ReplayedBy    Build               `json:"replayed_by"`
 }
 
 // Build identifies a binary. Another build or architecture may compute different bytes.

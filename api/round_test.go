@@ -9,6 +9,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 )
 
 func TestNewDecision(t *testing.T) {
@@ -18,17 +20,17 @@ func TestNewDecision(t *testing.T) {
 	}}
 	const half, all = 1 << 31, 1 << 32
 	low := loop.Slice{{Factor: 0, Level: 0}}
-	by := loop.Predicate{Factor: 1, Level: 1}
+	by := loopspace.Predicate{Factor: 1, Level: 1}
 	round := &loop.Round{
 		Strategy: "hone", SpaceVersion: 2, PolicyVersion: 3, EvidenceRows: 10, FailureRate: .5, Step: 1, KL: .1,
-		Base:   []loop.Marginal{{half, all}, {all / 4, all}},
-		Target: []loop.Marginal{{all / 4, all}, {half, all}},
-		Components: []loop.Component{
-			{Domain: loop.Train, Over: loop.OverBase, Share: half, Quota: 5},
-			{Domain: loop.Train, Number: 1, Over: loop.OverBase, Slice: low, By: &by, Share: half, Quota: 5, Reason: &loop.Reason{Sentence: "why"}},
-			{Domain: loop.Evaluation, Over: loop.OverTarget, Share: all, Quota: 7, Source: loop.SourceTarget},
+		Base:   []loopspace.Marginal{{half, all}, {all / 4, all}},
+		Target: []loopspace.Marginal{{all / 4, all}, {half, all}},
+		Components: []loopspace.Component{
+			{Domain: sample.Train, Over: loopspace.OverBase, Share: half, Quota: 5},
+			{Domain: sample.Train, Number: 1, Over: loopspace.OverBase, Slice: low, By: &by, Share: half, Quota: 5, Reason: &loopspace.Reason{Sentence: "why"}},
+			{Domain: sample.Evaluation, Over: loopspace.OverTarget, Share: all, Quota: 7, Source: loopspace.SourceTarget},
 		},
-		Memory:     loop.Memory{Slices: []loop.Remembered{{Slice: low, Round: 1, Samples: 9, Damping: .5, Quarantined: true, Sentence: "no use"}}},
+		Memory:     loopspace.Memory{Slices: []loopspace.Remembered{{Slice: low, Round: 1, Samples: 9, Damping: .5, Quarantined: true, Sentence: "no use"}}},
 		Notes:      []string{"note"},
 		CodedNotes: []RoundNote{{Code: "code"}},
 	}
@@ -38,7 +40,7 @@ func TestNewDecision(t *testing.T) {
 		Components: []Component{
 			{Domain: "train", Name: "everything", Over: "base", Slice: map[string]string{}, Share: .5, Quota: 5},
 			{Domain: "train", Number: 1, Name: "light=low ∧ glove=no", Over: "base", Slice: map[string]string{"light": "low"},
-				By: map[string]string{"glove": "no"}, Share: .5, Quota: 5, Reason: &loop.Reason{Sentence: "why"},
+				By: map[string]string{"glove": "no"}, Share: .5, Quota: 5, Reason: &loopspace.Reason{Sentence: "why"},
 				Signal: "failing_slices"},
 			{Domain: "evaluation", Name: "everything", Over: "target", Slice: map[string]string{}, Share: 1, Quota: 7, Source: "target"},
 		},
@@ -71,11 +73,11 @@ func TestDecisionSaysWhatConstraintsLeave(t *testing.T) {
 	space := &loop.Space{Name: "s", Version: 1, Factors: []loop.Factor{
 		{Name: "light", Levels: []loop.Level{{Name: "low", Target: .5}, {Name: "high", Target: .5}}},
 		{Name: "glove", Levels: []loop.Level{{Name: "yes", Target: .25}, {Name: "no", Target: .75}}},
-	}, Constraints: []loop.Constraint{{When: []loop.LevelSet{{Factor: 0, Levels: []int{0}}}, Then: []loop.LevelSet{{Factor: 1, Levels: []int{1}}}}}}
-	marginals := []loop.Marginal{{half, all}, {all / 4, all}}
-	round := &loop.Round{SpaceVersion: 1, Base: marginals, Target: marginals, Components: []loop.Component{
-		{Domain: loop.Train, Over: loop.OverBase, Share: half, Quota: 5},
-		{Domain: loop.Train, Number: 1, Over: loop.OverBase, Slice: loop.Slice{{Factor: 0, Level: 0}}, Share: half, Quota: 5},
+	}, Constraints: []loopspace.Constraint{{When: []loopspace.LevelSet{{Factor: 0, Levels: []int{0}}}, Then: []loopspace.LevelSet{{Factor: 1, Levels: []int{1}}}}}}
+	marginals := []loopspace.Marginal{{half, all}, {all / 4, all}}
+	round := &loop.Round{SpaceVersion: 1, Base: marginals, Target: marginals, Components: []loopspace.Component{
+		{Domain: sample.Train, Over: loopspace.OverBase, Share: half, Quota: 5},
+		{Domain: sample.Train, Number: 1, Over: loopspace.OverBase, Slice: loop.Slice{{Factor: 0, Level: 0}}, Share: half, Quota: 5},
 	}}
 	d := NewDecision(space, round)
 	if got := d.Components[0].Accepted; got != 1-.5*.25 {

@@ -15,6 +15,7 @@ import (
 	gojson "github.com/goccy/go-json"
 
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // RowsFormat is the format identifier in a [RowsHeader].
@@ -40,8 +41,8 @@ type RowsHeader struct {
 
 // RowFactor is one factor of the rows' space.
 type RowFactor struct {
-	Name string    `json:"name"`
-	Kind loop.Kind `json:"kind" enum:"categorical,ordinal,numeric"`
+	Name string         `json:"name"`
+	Kind loopspace.Kind `json:"kind" enum:"categorical,ordinal,numeric"`
 }
 
 // Row is one sample of a dataset version: its manifest line and its scenario.
@@ -80,7 +81,7 @@ func DescribeImported(space *loop.Space, s *loop.ImportedSample) Described {
 		name := space.Factors[f].Name
 		_, isPresent := d.Scenario[name]
 		hasOwnValue := f < len(s.Values) && !math.IsNaN(s.Values[f])
-		if code == loop.Unknown {
+		if code == loopspace.Unknown {
 			d.Scenario[name] = nil
 		} else if isPresent && hasOwnValue {
 			d.Scenario[name] = s.Values[f]

@@ -16,8 +16,8 @@ import (
 // (float64 or json.Number) for a numeric factor, and null or nothing if the value is unknown. Each error has its factor
 // as the field.
 //
-// The result has a code for each factor: the index of a level (for a numeric factor, of a bin), loop.Unknown, or
-// loop.Absent. A number outside all bins is not an error, and gets loop.Unknown. A conditional factor exists only for
+// The result has a code for each factor: the index of a level (for a numeric factor, of a bin), space.Unknown, or
+// space.Absent. A number outside all bins is not an error, and gets space.Unknown. A conditional factor exists only for
 // some levels of another factor, its parent, and is absent for the others.
 func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario, errs []*loop.Error) {
 	s = loop.Scenario{Codes: make([]loop.Code, len(space.Factors)), Fractions: make([]uint32, len(space.Factors))}
@@ -32,7 +32,7 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 	// Read the value of each factor by itself.
 	namedFactors := 0
 	for f := range space.Factors {
-		s.Codes[f] = loop.Unknown
+		s.Codes[f] = spaces.Unknown
 		factor := &space.Factors[f]
 		value, ok := described[factor.Name]
 		if ok {
@@ -49,7 +49,7 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 			s.Fractions[f] = fraction
 		case isBeyondEdges(factor, value):
 		// The number is accepted, but no bin holds it, so the code stays Unknown.
-		case factor.Kind == loop.Numeric:
+		case factor.Kind == spaces.Numeric:
 			low, high := spaces.Extent(factor)
 			remedy := fmt.Sprintf("a number from %v to %v, or null", low, high)
 			reject(f, remedy, "%v lies in no bin", value)
@@ -73,26 +73,26 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 	for f, code := range s.Codes {
 		when := space.Factors[f].When
 		if when == nil {
-			if code == loop.Absent {
+			if code == spaces.Absent {
 				reject(f, "null where it is not known", "it is always present")
 			}
 			continue
 		}
 
 		parent := s.Codes[when.Factor]
-		if parent == loop.Unknown {
+		if parent == spaces.Unknown {
 			continue
 		}
 
 		present := parent.IsLevel() && when.Contains(int(parent))
 		where := space.Factors[when.Factor].Name + "=" + space.Text(when.Factor, parent)
 		switch {
-		case present && code == loop.Absent:
+		case present && code == spaces.Absent:
 			reject(f, "null where it is not known", "it is present where %s", where)
 		case !present && code.IsLevel():
 			reject(f, "leave it out", "it is absent where %s, but is said to be %s", where, space.Text(f, code))
 		case !present:
-			s.Codes[f] = loop.Absent
+			s.Codes[f] = spaces.Absent
 			s.Fractions[f] = 0
 		}
 	}
@@ -106,12 +106,12 @@ func ReadLevel(factor *loop.Factor, value any) (code loop.Code, fraction uint32,
 	switch v := value.(type) {
 	case string:
 		switch v {
-		case loop.AbsentName:
-			return loop.Absent, 0, true
-		case loop.UnknownName:
-			return loop.Unknown, 0, true
+		case spaces.AbsentName:
+			return spaces.Absent, 0, true
+		case spaces.UnknownName:
+			return spaces.Unknown, 0, true
 		}
-		if l := factor.Level(v); l >= 0 && factor.Kind != loop.Numeric {
+		if l := factor.Level(v); l >= 0 && factor.Kind != spaces.Numeric {
 			return loop.Code(l), 0, true
 		}
 	case json.Number:
@@ -127,7 +127,7 @@ func ReadLevel(factor *loop.Factor, value any) (code loop.Code, fraction uint32,
 		}
 	}
 
-	return loop.Unknown, 0, false
+	return spaces.Unknown, 0, false
 }
 
 // isBeyondEdges reports whether a value is a number below a factor's first bin or above its last.

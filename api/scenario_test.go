@@ -9,16 +9,17 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // readSpace has a factor of each kind, and one that another rules out.
 func readSpace(t testing.TB) *loop.Space {
 	t.Helper()
 	s := &loop.Space{Name: "s", Version: 1, Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "3", Target: .75}}},
-		{Name: "glove", Kind: loop.Categorical, Levels: []loop.Level{{Name: "yes", Target: .5}, {Name: "no", Target: .5}}},
-		{Name: "colour", Kind: loop.Categorical, Levels: []loop.Level{{Name: "red", Target: .5}, {Name: "blue", Target: .5}}, When: &loop.LevelSet{Factor: 1, Levels: []int{0}}},
-		{Name: "pose", Kind: loop.Numeric, Scale: loop.Circular, Levels: []loop.Level{{Name: "front", Target: .5, High: 180}, {Name: "back", Target: .5, Low: 180, High: 360}}},
+		{Name: "light", Kind: space.Ordinal, Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "3", Target: .75}}},
+		{Name: "glove", Kind: space.Categorical, Levels: []loop.Level{{Name: "yes", Target: .5}, {Name: "no", Target: .5}}},
+		{Name: "colour", Kind: space.Categorical, Levels: []loop.Level{{Name: "red", Target: .5}, {Name: "blue", Target: .5}}, When: &space.LevelSet{Factor: 1, Levels: []int{0}}},
+		{Name: "pose", Kind: space.Numeric, Scale: space.Circular, Levels: []loop.Level{{Name: "front", Target: .5, High: 180}, {Name: "back", Target: .5, Low: 180, High: 360}}},
 	}}
 	if err := s.Validate(); err != nil {
 		t.Fatal(err)
@@ -27,7 +28,7 @@ func readSpace(t testing.TB) *loop.Space {
 }
 
 func TestReadScenario(t *testing.T) {
-	const u, a = loop.Unknown, loop.Absent
+	const u, a = space.Unknown, space.Absent
 	s := readSpace(t)
 	for text, want := range map[string]any{
 		`{}`:                                []loop.Code{u, u, u, u},
@@ -103,7 +104,7 @@ func TestDescribeImported(t *testing.T) {
 	s := readSpace(t)
 	nan := math.NaN()
 	got := DescribeImported(s, &loop.ImportedSample{Values: []float64{nan, nan, nan, 0.1},
-		Scenario: loop.Scenario{Codes: []loop.Code{loop.Unknown, 1, loop.Absent, 0}, Fractions: make([]uint32, 4)}})
+		Scenario: loop.Scenario{Codes: []loop.Code{space.Unknown, 1, space.Absent, 0}, Fractions: make([]uint32, 4)}})
 	if text := fmt.Sprint(got.Scenario); text != "map[glove:no light:<nil> pose:0.1]" {
 		t.Error(text)
 	}
@@ -127,8 +128,8 @@ func FuzzReadScenario(f *testing.F) {
 			if code.IsLevel() && int(code) >= len(s.Factors[i].Levels) {
 				t.Fatalf("%s: factor %d has code %d", text, i, code)
 			}
-			if when := s.Factors[i].When; len(refusals) == 0 && (when == nil && code == loop.Absent ||
-				when != nil && got.Codes[when.Factor].IsLevel() && (code == loop.Absent) == when.Contains(int(got.Codes[when.Factor]))) {
+			if when := s.Factors[i].When; len(refusals) == 0 && (when == nil && code == space.Absent ||
+				when != nil && got.Codes[when.Factor].IsLevel() && (code == space.Absent) == when.Contains(int(got.Codes[when.Factor]))) {
 				t.Fatalf("%s: factor %d has code %d, which cannot be", text, i, code)
 			}
 		}

@@ -6,6 +6,10 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 )
 
 // A simulation decides the same rounds twice: with the campaign's current policy, and with a candidate. A decision is
@@ -102,20 +106,20 @@ type SimulatedPairs struct {
 // SimulatedYield compares how often one model would fail on each policy's samples. The estimates are off-policy: they
 // reweight existing evidence, since the samples are never generated.
 type SimulatedYield struct {
-	ModelLine string         `json:"model_line"`
-	Task      string         `json:"task,omitempty"`
-	Metric    string         `json:"metric,omitempty"`
-	Rows      loop.YieldRows `json:"rows" doc:"The newest model's rows: how many were used, and how many were excluded for each reason"`
-	To        *Yield         `json:"to,omitempty" doc:"The failure rate on the candidate's samples. If omitted, refused gives the reason"`
-	From      *Yield         `json:"from,omitempty"`
+	ModelLine string           `json:"model_line"`
+	Task      string           `json:"task,omitempty"`
+	Metric    string           `json:"metric,omitempty"`
+	Rows      decide.YieldRows `json:"rows" doc:"The newest model's rows: how many were used, and how many were excluded for each reason"`
+	To        *Yield           `json:"to,omitempty" doc:"The failure rate on the candidate's samples. If omitted, refused gives the reason"`
+	From      *Yield           `json:"from,omitempty"`
 	// Difference is To minus From. Both use the same rows, so its interval is narrower than theirs.
-	Difference *loop.Interval `json:"difference,omitempty" doc:"The failure rate on the candidate's samples minus that on the current policy's, with a 95% confidence interval"`
-	Refused    string         `json:"refused,omitempty" doc:"Why there is no estimate, and what to do"`
+	Difference *evidence.Interval `json:"difference,omitempty" doc:"The failure rate on the candidate's samples minus that on the current policy's, with a 95% confidence interval"`
+	Refused    string             `json:"refused,omitempty" doc:"Why there is no estimate, and what to do"`
 }
 
 // Yield is the estimated failure rate on one policy's samples, with its 95% confidence interval.
 type Yield struct {
-	loop.Interval
+	evidence.Interval
 	Effective float64      `json:"effective" doc:"The effective sample size of the estimate; at least 100"`
 	Largest   float64      `json:"largest" doc:"The largest fraction of the total weight on one row or group; at most 0.05"`
 	Optimism  float64      `json:"optimism" doc:"The correction subtracted for selection bias: the same rows chose the mixture's slices and evaluate them"`
@@ -124,10 +128,10 @@ type Yield struct {
 
 // SliceYield is the estimated failure rate on one part of a mixture.
 type SliceYield struct {
-	Name      string         `json:"name"`
-	Share     float64        `json:"share"`
-	Rate      *loop.Interval `json:"rate,omitempty" doc:"The uncorrected failure rate. Omitted if the effective sample size is below 30"`
-	Effective float64        `json:"effective"`
+	Name      string             `json:"name"`
+	Share     float64            `json:"share"`
+	Rate      *evidence.Interval `json:"rate,omitempty" doc:"The uncorrected failure rate. Omitted if the effective sample size is below 30"`
+	Effective float64            `json:"effective"`
 }
 
 // SimulatedReason is why a slice is boosted.
@@ -145,7 +149,7 @@ func (c *Client) Simulate(ctx context.Context, campaign string, what Simulate) (
 // the model line, task and metric of each of its learn_from entries, and last is the candidate's last round.
 // The caller sets Campaign, Candidate, Current, Evidence, Rows, Models and Unpredicted.
 func NewSimulation(
-	space *loop.Space, price loop.Price, simulation *loop.Simulation, learned []loop.Learned, last *loop.Round,
+	space *loop.Space, price loop.Price, simulation *decide.Simulation, learned []loopspace.Learned, last *loop.Round,
 ) (Simulation, error) {
 	out := Simulation{
 		Currency: price.Currency,
@@ -159,8 +163,8 @@ func NewSimulation(
 	}
 
 	out.Total = newSimulatedTotal(space, price,
-		simulation.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Current }),
-		simulation.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Candidate }))
+		simulation.Total(func(r *decide.SimulatedRound) *decide.Profile { return &r.Current }),
+		simulation.Total(func(r *decide.SimulatedRound) *decide.Profile { return &r.Candidate }))
 
 	// The coverage of pairs of levels is omitted if the space has too many.
 	candidate, current, ok, err := simulation.Pairs()
@@ -177,7 +181,7 @@ func NewSimulation(
 	}
 
 	for _, c := range last.Components {
-		if c.Domain == loop.Train && c.Reason != nil && c.Reason.Sentence != "" {
+		if c.Domain == sample.Train && c.Reason != nil && c.Reason.Sentence != "" {
 			out.Boosts = append(out.Boosts, SimulatedReason{Name: space.Describe(c.Slice), Sentence: c.Reason.Sentence})
 		}
 	}
@@ -189,7 +193,7 @@ func newMove[T int | uint64 | float64](current, candidate T) Move {
 }
 
 func newSimulatedRound(
-	space *loop.Space, price loop.Price, r *loop.SimulatedRound, learned []loop.Learned,
+	space *loop.Space, price loop.Price, r *decide.SimulatedRound, learned []loopspace.Learned,
 ) SimulatedRound {
 	out := SimulatedRound{
 		Round:          r.Number,
@@ -228,7 +232,7 @@ func newSimulatedRound(
 }
 
 // newYield converts an estimate to its API form, and names the parts of its mixture. It returns nil for nil.
-func newYield(space *loop.Space, y *loop.Yield) *Yield {
+func newYield(space *loop.Space, y *decide.Yield) *Yield {
 	if y == nil {
 		return nil
 	}
@@ -248,7 +252,7 @@ func newYield(space *loop.Space, y *loop.Yield) *Yield {
 			name = "coverage"
 		case s.Replay: // the part that replays failures on real examples; unrelated to Simulate.Replay
 			name = ReplayName
-		case s.Over == loop.OverCurriculum:
+		case s.Over == loopspace.OverCurriculum:
 			name += " (curriculum)"
 		}
 		out.Slices = append(out.Slices, SliceYield{Name: name, Share: s.Share, Rate: s.Rate, Effective: s.Effective})
@@ -257,7 +261,7 @@ func newYield(space *loop.Space, y *loop.Yield) *Yield {
 }
 
 // newSimulatedTotal compares what the current policy (from) and the candidate (to) generate, and what it costs.
-func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profile) SimulatedTotal {
+func newSimulatedTotal(space *loop.Space, price loop.Price, from, to decide.Profile) SimulatedTotal {
 	out := SimulatedTotal{
 		Samples:   newMove(from.Samples, to.Samples),
 		Base:      newMove(from.Base, to.Base),

@@ -3,14 +3,14 @@ package api
 import (
 	"context"
 
-	"hone/loop"
+	"hone/loop/decide"
 )
 
 // SpacePut is the response to a request that stores a version of a space.
 type SpacePut struct {
 	Put
-	Changes   []loop.PolicyChange `json:"changes,omitempty" doc:"The changes from the previous version, if this request created one"`
-	Campaigns *SpaceUsers         `json:"campaigns,omitempty" doc:"The unfinished campaigns that use an earlier version"`
+	Changes   []decide.PolicyChange `json:"changes,omitempty" doc:"The changes from the previous version, if this request created one"`
+	Campaigns *SpaceUsers           `json:"campaigns,omitempty" doc:"The unfinished campaigns that use an earlier version"`
 }
 
 // SpaceUsers are the unfinished campaigns that use an earlier version of a space than the latest.

@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file has helpers that build queries for [Client.SQL]: quoting, and conditions on the rows of a space.
@@ -53,11 +54,11 @@ func OnEvalSet(column, set string) string {
 
 // Fails returns a condition that is true if the metric value in column is a failure. It is always false for a
 // metric without a threshold.
-func Fails(m *loop.Metric, column string) string {
+func Fails(m *space.Metric, column string) string {
 	switch {
 	case m.Fail == nil:
 		return "false"
-	case m.Better == loop.Lower:
+	case m.Better == space.Lower:
 		return column + " > " + sqlfile.Literal(m.Fail)
 	default:
 		return column + " < " + sqlfile.Literal(m.Fail)
@@ -66,7 +67,7 @@ func Fails(m *loop.Metric, column string) string {
 
 // LevelColumn returns the quoted name of the column that holds a factor's level.
 func LevelColumn(f *loop.Factor) string {
-	if f.Kind == loop.Numeric {
+	if f.Kind == space.Numeric {
 		return SQLName(f.Name + "__level")
 	}
 	return SQLName(f.Name)
@@ -83,7 +84,7 @@ func InSlice(space *loop.Space, slice loop.Slice) string {
 }
 
 // levelNames returns the levels of a predicate as an SQL list. It includes their former names, which older rows have.
-func levelNames(f *loop.Factor, p loop.Predicate) string {
+func levelNames(f *loop.Factor, p space.Predicate) string {
 	var names []string
 	for _, l := range f.Levels[p.Level : p.Last()+1] {
 		names = append(names, SQLText(l.Name))

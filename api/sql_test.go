@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 func sqlSpace() *loop.Space {
 	return &loop.Space{Name: "s", Factors: []loop.Factor{
 		{Name: "light", Levels: []loop.Level{{Name: "low"}, {Name: "it's day"}}},
-		{Name: "angle", Kind: loop.Numeric, Levels: []loop.Level{{Name: "0..10", High: 10}, {Name: "10..20", Low: 10, High: 20}}},
+		{Name: "angle", Kind: space.Numeric, Levels: []loop.Level{{Name: "0..10", High: 10}, {Name: "10..20", Low: 10, High: 20}}},
 	}}
 }
 
@@ -28,7 +29,7 @@ func TestSliceInSQL(t *testing.T) {
 	}
 
 	half := .5
-	for want, m := range map[string]loop.Metric{"false": {Name: "a"}, "x < '0.5'::DOUBLE": {Better: loop.Higher, Fail: &half}, "x > '0.5'::DOUBLE": {Better: loop.Lower, Fail: &half}} {
+	for want, m := range map[string]space.Metric{"false": {Name: "a"}, "x < '0.5'::DOUBLE": {Better: space.Higher, Fail: &half}, "x > '0.5'::DOUBLE": {Better: space.Lower, Fail: &half}} {
 		if got := Fails(&m, "x"); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}

@@ -19,6 +19,7 @@ import (
 	"hone/api/descriptions"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Sample is a downloaded sample. Members are its files, sorted by extension, and Digest is recomputed from them. Key is
@@ -276,7 +277,7 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 				return true
 			}
 
-			digest, err := loop.SampleDigest(members)
+			digest, err := sample.SampleDigest(members)
 			if err != nil {
 				yield(Sample{}, fmt.Errorf("samples: %s: %w", key, err))
 				return false
@@ -302,7 +303,7 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 			}
 
 			entryKey, ext, ok := strings.Cut(header.Name, ".")
-			if !ok || header.Typeflag != tar.TypeReg || header.Size > loop.MaxSampleBytes {
+			if !ok || header.Typeflag != tar.TypeReg || header.Size > sample.MaxSampleBytes {
 				yield(Sample{}, fmt.Errorf("samples: %q is not a member of a sample", header.Name))
 				return
 			}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // store serves samples as a server does, up to limit bytes of an answer.
@@ -28,7 +29,7 @@ func newStore(t *testing.T, n int) *store {
 	for i := range n {
 		// Neighbours have equal keys, as samples of two campaigns may.
 		name := loop.Name{Round: 1, Index: uint64(i / 2)}
-		entries, digest, err := loop.AppendSample(nil, name.Key(), []loop.Member{
+		entries, digest, err := sample.AppendSample(nil, name.Key(), []loop.Member{
 			{Ext: "image.png", Bytes: bytes.Repeat([]byte{byte(i), byte(i >> 8)}, 40)}, {Ext: "label.json", Bytes: []byte("{}")}})
 		if err != nil {
 			t.Fatal(err)
@@ -52,7 +53,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		body = append(body, s.samples[d]...)
 	}
 
-	body = loop.AppendEnd(body)
+	body = sample.AppendEnd(body)
 	sent := len(body)
 	if s.limit != nil {
 		sent = min(sent, s.limit(s.requests, sent))
@@ -148,21 +149,21 @@ func flip(b []byte, at int) []byte {
 }
 
 func FuzzDecodeSamples(f *testing.F) {
-	entries, _, err := loop.AppendSample(nil, "r1-t0-i0-a0", []loop.Member{{Ext: "a", Bytes: []byte("x")}, {Ext: "b", Bytes: nil}})
+	entries, _, err := sample.AppendSample(nil, "r1-t0-i0-a0", []loop.Member{{Ext: "a", Bytes: []byte("x")}, {Ext: "b", Bytes: nil}})
 	if err != nil {
 		f.Fatal(err)
 	}
 
 	f.Add(entries)
 	f.Add(entries[:700])
-	f.Add(loop.AppendEnd(slices.Concat(entries, entries)))
+	f.Add(sample.AppendEnd(slices.Concat(entries, entries)))
 	f.Add(flip(entries, 156))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for s, err := range DecodeSamples(bytes.NewReader(b)) {
 			if err != nil {
 				continue
 			}
-			if d, err := loop.SampleDigest(s.Members); err != nil || d != s.Digest {
+			if d, err := sample.SampleDigest(s.Members); err != nil || d != s.Digest {
 				t.Fatalf("digest %s of %+v, %v", s.Digest, s.Members, err)
 			}
 		}
@@ -210,7 +211,7 @@ func TestDecodeSamplesOfOtherTars(t *testing.T) {
 	}
 
 	_ = w.Close()
-	digest, _ := loop.SampleDigest(want)
+	digest, _ := sample.SampleDigest(want)
 	decode := func(b []byte) (s Sample, err error) {
 		for s, err = range DecodeSamples(bytes.NewReader(b)) {
 		}

@@ -9,6 +9,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/ranges"
 	spaces "hone/loop/space"
 )
@@ -40,10 +41,10 @@ type TiltedLevel struct {
 
 // Advice lists changes to the space that the sample scores suggest. A factor is in at most one of its lists.
 type Advice struct {
-	Narrow []loop.NarrowRange `json:"narrow" doc:"The numeric factors whose range looks too narrow, or misplaced"`
-	Wide   []WideRange        `json:"wide,omitempty" doc:"The numeric factors whose range looks too wide"`
-	Camera []CameraRange      `json:"camera,omitempty" doc:"The camera factors whose range should change, in either direction"`
-	Apply  string             `json:"apply" doc:"How to apply the edits"`
+	Narrow []decide.NarrowRange `json:"narrow" doc:"The numeric factors whose range looks too narrow, or misplaced"`
+	Wide   []WideRange          `json:"wide,omitempty" doc:"The numeric factors whose range looks too wide"`
+	Camera []CameraRange        `json:"camera,omitempty" doc:"The camera factors whose range should change, in either direction"`
+	Apply  string               `json:"apply" doc:"How to apply the edits"`
 }
 
 // CameraRange is the suggested range of a camera factor.
@@ -105,16 +106,16 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	return out
 }
 
-// wholeBase is the Stratum of a loop.TiltedLevel that describes the whole base.
+// wholeBase is the Stratum of a space.TiltedLevel that describes the whole base.
 const wholeBase = -1
 
-func newTiltedLevel(space *loop.Space, l loop.TiltedLevel) TiltedLevel {
+func newTiltedLevel(space *loop.Space, l spaces.TiltedLevel) TiltedLevel {
 	factor := &space.Factors[l.Factor]
 	return TiltedLevel{Factor: factor.Name, Level: factor.Levels[l.Level].Name, From: l.From, To: l.To}
 }
 
 // setWholeBaseLevels sets Levels. It returns the tilted shares in the whole base, by factor and level.
-func (t *Tilt) setWholeBaseLevels(space *loop.Space, tilt *loop.Tilt, levels []loop.TiltedLevel) [][]float64 {
+func (t *Tilt) setWholeBaseLevels(space *loop.Space, tilt *spaces.Tilt, levels []spaces.TiltedLevel) [][]float64 {
 	ranks := make([][]float64, len(space.Factors))
 	for _, f := range tilt.Factors {
 		ranks[f.Factor] = f.Ranks
@@ -140,10 +141,10 @@ func (t *Tilt) setWholeBaseLevels(space *loop.Space, tilt *loop.Tilt, levels []l
 // setLargestExcessPerStratum sets Within: for each stratum, the level whose share most exceeds that in the whole base.
 // Only rises count: of two levels at +0.1 and -0.2, it keeps the first.
 func (t *Tilt) setLargestExcessPerStratum(
-	space *loop.Space, tilt *loop.Tilt, levels []loop.TiltedLevel, baseShares [][]float64,
+	space *loop.Space, tilt *spaces.Tilt, levels []spaces.TiltedLevel, baseShares [][]float64,
 ) {
-	excess := func(l loop.TiltedLevel) float64 { return l.To - baseShares[l.Factor][l.Level] }
-	var largest []loop.TiltedLevel // one for each stratum
+	excess := func(l spaces.TiltedLevel) float64 { return l.To - baseShares[l.Factor][l.Level] }
+	var largest []spaces.TiltedLevel // one for each stratum
 	indexOfStratum := map[int]int{}
 	for _, l := range levels {
 		if l.Stratum == wholeBase {
@@ -180,10 +181,10 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 	}
 
 	// A space may have many camera factors, so they get only a range each.
-	advice := &Advice{Narrow: []loop.NarrowRange{}}
+	advice := &Advice{Narrow: []decide.NarrowRange{}}
 	isCamera := func(factor string) bool { return space.Factors[space.Factor(factor)].Camera != "" }
 	extended := map[string]bool{}
-	for _, r := range loop.NarrowRanges(space, round) {
+	for _, r := range decide.NarrowRanges(space, round) {
 		extended[r.Factor] = true
 		if isCamera(r.Factor) {
 			advice.Camera = append(advice.Camera, CameraRange{Factor: r.Factor, Low: r.Low, High: r.High})

@@ -7,26 +7,27 @@ import (
 	"strconv"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Verdict compares an arm's models with the control's, paired by seed and by example. Accuracies are fractions.
 type Verdict struct {
-	Arm         string         `json:"arm,omitempty" example:"hone"`
-	Conclusion  string         `json:"conclusion" enum:"better,worse,undecided"`
-	Gain        float64        `json:"gain" doc:"The mean over the seeds; positive if the arm is the better one"`
-	Interval    [2]float64     `json:"interval" doc:"The 95% confidence interval of the gain. Without has_interval, it spans all possible values"`
-	HasInterval bool           `json:"has_interval"`
-	EvalSet     string         `json:"eval_set" doc:"The evaluation set; - for outcomes without a set"`
-	OwnSets     bool           `json:"own_sets,omitempty" doc:"Set if each model was evaluated on its own campaign's counterpart of eval_set"`
-	HeldOut     bool           `json:"held_out"`
-	Metric      string         `json:"metric" example:"accuracy" doc:"The compared figure"`
-	Direction   loop.Direction `json:"direction" doc:"Which of its values are better"`
-	Accuracy    float64        `json:"accuracy" doc:"The arm's value of the metric, which may also be a loss"`
-	Control     float64        `json:"control_accuracy" doc:"The control's value"`
-	Examples    int64          `json:"examples" doc:"0 for a metric of the whole set"`
-	Seeds       int            `json:"seeds"`
-	Runs        []PairedRun    `json:"runs,omitempty" doc:"The figures of each seed"`
-	MoreSeeds   int            `json:"more_seeds,omitempty" doc:"An estimate of the further seeds that decide an undecided comparison"`
+	Arm         string          `json:"arm,omitempty" example:"hone"`
+	Conclusion  string          `json:"conclusion" enum:"better,worse,undecided"`
+	Gain        float64         `json:"gain" doc:"The mean over the seeds; positive if the arm is the better one"`
+	Interval    [2]float64      `json:"interval" doc:"The 95% confidence interval of the gain. Without has_interval, it spans all possible values"`
+	HasInterval bool            `json:"has_interval"`
+	EvalSet     string          `json:"eval_set" doc:"The evaluation set; - for outcomes without a set"`
+	OwnSets     bool            `json:"own_sets,omitempty" doc:"Set if each model was evaluated on its own campaign's counterpart of eval_set"`
+	HeldOut     bool            `json:"held_out"`
+	Metric      string          `json:"metric" example:"accuracy" doc:"The compared figure"`
+	Direction   space.Direction `json:"direction" doc:"Which of its values are better"`
+	Accuracy    float64         `json:"accuracy" doc:"The arm's value of the metric, which may also be a loss"`
+	Control     float64         `json:"control_accuracy" doc:"The control's value"`
+	Examples    int64           `json:"examples" doc:"0 for a metric of the whole set"`
+	Seeds       int             `json:"seeds"`
+	Runs        []PairedRun     `json:"runs,omitempty" doc:"The figures of each seed"`
+	MoreSeeds   int             `json:"more_seeds,omitempty" doc:"An estimate of the further seeds that decide an undecided comparison"`
 
 	Sentence string   `json:"sentence" doc:"The figures and the conclusion"`
 	Scope    string   `json:"scope" doc:"What the interval covers, or why there is none"`

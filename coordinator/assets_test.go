@@ -7,13 +7,14 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // firstSample is a catalogue in which only the first attempt of the first sample of campaign c contains an asset.
 type firstSample struct{ *world }
 
 func (f *firstSample) SamplesContaining(ctx context.Context, _ []loop.Digest, _ string, _ int, atLeast uint64) (kept []loop.KeptSample, _ int64, _ error) {
-	rows, err := f.View.SamplesByName(ctx, "", "c", []loop.Name{{Domain: loop.Train, Round: 1}}, atLeast)
+	rows, err := f.View.SamplesByName(ctx, "", "c", []loop.Name{{Domain: sample.Train, Round: 1}}, atLeast)
 	for _, row := range rows {
 		kept = append(kept, row)
 	}

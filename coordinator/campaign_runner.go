@@ -17,6 +17,9 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // runCampaigns runs one goroutine per campaign, so that a campaign that waits for its evidence does not block others.
@@ -36,7 +39,7 @@ func (t *term) runCampaigns(ctx context.Context) error {
 				name:       name,
 				reconciler: t.leader.NewReconciler(name),
 				changed:    make(chan struct{}, 1),
-				audits:     map[loop.Domain]*auditProgress{},
+				audits:     map[sample.Domain]*auditProgress{},
 			}
 			runners[name] = c
 			group.Go(func() error { return c.run(ctx) })
@@ -79,7 +82,7 @@ type campaignRunner struct {
 	// changed is signalled when the campaign or a model has changed.
 	changed chan struct{}
 	// audits holds this term's latest privacy audit of the training and of the evaluation set (C31).
-	audits map[loop.Domain]*auditProgress
+	audits map[sample.Domain]*auditProgress
 	// memoryRuns holds the index of the campaign's fingerprints, if the lake cannot.
 	memoryRuns leader.MemoryRuns
 	retired    leader.RetiredSamples
@@ -239,11 +242,11 @@ func (t *term) openRound(ctx context.Context, campaign *state.Campaign, previous
 // decisionOptions holds the inputs of a decision that are not in state.
 type decisionOptions struct {
 	// pins and bans are a user's overrides for this round only.
-	pins, bans []loop.Override
+	pins, bans []space.Override
 	// epoch is the lake epoch under which the evidence is stored, which opening the round requires; 0 for a dry run.
 	epoch uint64
 	// simulated, if set, decides instead of the campaign's policies.
-	simulated *loop.Policy
+	simulated *decide.Policy
 }
 
 // decide decides the round after previous, which is nil for the first round, and returns the command that opens it.
@@ -294,7 +297,7 @@ func (t *term) decide(
 // countBoosts counts the components of a round that boost a slice with extra training samples.
 func countBoosts(r *loop.Round) (n int) {
 	for _, c := range r.Components {
-		if c.Domain == loop.Train && c.Over == loop.OverBase && len(c.Slice) > 0 {
+		if c.Domain == sample.Train && c.Over == space.OverBase && len(c.Slice) > 0 {
 			n++
 		}
 	}

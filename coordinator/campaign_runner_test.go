@@ -12,6 +12,9 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	loopevidence "hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/tests/coordinatortest"
 )
 
@@ -132,7 +135,7 @@ func TestSealedBeforePublished(t *testing.T) {
 		publishing, goOn := make(chan struct{}), make(chan struct{})
 		w.View.Set(func(v *coordinatortest.View) {
 			v.Hide = func(row loop.SampleRow) bool {
-				if row.Name.Index == 0 && row.Name.Domain == loop.Train {
+				if row.Name.Index == 0 && row.Name.Domain == sample.Train {
 					publishing <- struct{}{}
 					<-goOn
 				}
@@ -248,7 +251,7 @@ func TestTroubleIsShown(t *testing.T) {
 		w.View.Set(func(v *coordinatortest.View) {
 			v.EvidenceOf = func(loop.EvidenceQuery) (loop.Evidence, error) {
 				e := loop.Evidence{}
-				e.Append(loop.Line{Codes: []loop.Code{0, 0}, Source: loop.SourceTarget, Origin: loop.Real, Rows: 3, Failures: 4})
+				e.Append(loopevidence.Line{Codes: []loop.Code{0, 0}, Source: space.SourceTarget, Origin: loopevidence.Real, Rows: 3, Failures: 4})
 				return e, nil
 			}
 		})
@@ -271,7 +274,7 @@ func TestEvidenceIsKept(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)
 		evidence := loop.Evidence{}
-		evidence.Append(loop.Line{Codes: []loop.Code{0, 1}, Source: loop.SourceTarget, Origin: loop.Synthetic, Rows: 30, Failures: 4})
+		evidence.Append(loopevidence.Line{Codes: []loop.Code{0, 1}, Source: space.SourceTarget, Origin: loopevidence.Synthetic, Rows: 30, Failures: 4})
 		w.View.Set(func(v *coordinatortest.View) {
 			v.EvidenceOf = func(loop.EvidenceQuery) (loop.Evidence, error) { return evidence, nil }
 		})

@@ -15,6 +15,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 )
 
@@ -160,10 +161,10 @@ func TestCollectSweeps(t *testing.T) {
 // stay.
 func TestCollectSweepsBrokenImports(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		old, slow := api.ImportedUnit("old", loop.Evaluation, 0, 10), api.ImportedUnit("slow", loop.Evaluation, 0, 10)
+		old, slow := api.ImportedUnit("old", sample.Evaluation, 0, 10), api.ImportedUnit("slow", sample.Evaluation, 0, 10)
 		w.Stage(api.ImportWorker, old)
 		w.Stage(api.ImportWorker, slow)
-		w.Stage(api.ImportWorker, api.ImportedUnit("slow", loop.Evaluation, 10, 10))
+		w.Stage(api.ImportWorker, api.ImportedUnit("slow", sample.Evaluation, 10, 10))
 		for _, u := range []loop.Unit{old, slow} {
 			w.Lake.Age(api.ImportWorker, u.ID(), 25*time.Hour)
 		}

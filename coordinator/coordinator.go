@@ -20,6 +20,7 @@ import (
 	"hone/internal/evalset"
 	"hone/loop"
 	"hone/loop/correction"
+	"hone/loop/space"
 	"hone/media/description"
 )
 
@@ -92,7 +93,7 @@ type Outcomes interface {
 // Observations queries the observations of deployment. Package analytics implements it.
 type Observations interface {
 	// RecentObservations waits for atLeast, and returns nil if there are none. lastUntil is from an earlier result.
-	RecentObservations(ctx context.Context, s *loop.Space, lastUntil int64, atLeast uint64) (*loop.RecentObservations, error)
+	RecentObservations(ctx context.Context, s *loop.Space, lastUntil int64, atLeast uint64) (*space.RecentObservations, error)
 }
 
 // Options configure a coordinator.

@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/evidence"
 )
 
@@ -28,7 +29,7 @@ func (t *term) decisionInputs(
 	t.node.View(func(s *state.State) {
 		d = leader.Decide(s, campaign, previous, &models, time.Now())
 		if options.simulated != nil {
-			d.SetArms(s, campaign, loop.Arms{Stable: options.simulated}, &models)
+			d.SetArms(s, campaign, decide.Arms{Stable: options.simulated}, &models)
 			d.Query.Timed = true // for the simulation's estimate of the cost
 		}
 	})

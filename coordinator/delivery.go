@@ -13,10 +13,11 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file receives deliveries and responds to them. A delivery with an open index is queued for the gates; any other
-// is settled, and is answered at once. A pack's worth of samples, which the gates get as one batch, is loop.MaxUnit.
+// is settled, and is answered at once. A pack's worth of samples, which the gates get as one batch, is sample.MaxUnit.
 
 // delivery is one delivery on its way through gates and commit.
 type delivery struct {
@@ -147,7 +148,7 @@ func (b *inbox) put(deliveries []*delivery) {
 
 	// Wake the consumer only for the first delivery and for a full pack: a thousand wakeups a second would cost more
 	// than the work itself.
-	if first || b.samples >= loop.MaxUnit {
+	if first || b.samples >= sample.MaxUnit {
 		wait.Signal(b.arrived)
 	}
 }
@@ -156,14 +157,14 @@ func (b *inbox) put(deliveries []*delivery) {
 func (b *inbox) fillsPack() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.samples >= loop.MaxUnit
+	return b.samples >= sample.MaxUnit
 }
 
 // take dequeues up to a pack's worth of samples: by campaign in the order given by rank, then oldest first. Ranking is
 // skipped if everything fits. rank sorts its argument in place.
 func (b *inbox) take(rank func(campaigns []string)) []*delivery {
 	b.mu.Lock()
-	if len(b.perCampaign) > 1 && b.samples > loop.MaxUnit {
+	if len(b.perCampaign) > 1 && b.samples > sample.MaxUnit {
 		campaigns := slices.Collect(maps.Keys(b.perCampaign))
 
 		// rank takes the leader's lock, so it must not run under the inbox's.
@@ -184,7 +185,7 @@ func (b *inbox) take(rank func(campaigns []string)) []*delivery {
 
 	n := 0
 	samples := 0
-	for n < len(b.waiting) && samples < loop.MaxUnit {
+	for n < len(b.waiting) && samples < sample.MaxUnit {
 		d := b.waiting[n]
 		samples += d.Unit.Count
 		b.perCampaign[d.Unit.Campaign]--

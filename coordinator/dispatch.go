@@ -12,6 +12,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Join admits a worker and registers its generators' versions. The session ends with the term. The worker's leases are
@@ -24,7 +25,7 @@ func (c *Coordinator) Join(
 	if err != nil {
 		return "", nil, err
 	}
-	if !loop.ValidName(w.Name) {
+	if !sample.ValidName(w.Name) {
 		return "", nil, invalid.Errorf("name", "%q is not a worker's name", w.Name).
 			WithRemedy(invalid.NameRule)
 	}

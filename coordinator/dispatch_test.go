@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 )
 
@@ -33,7 +34,7 @@ func TestJoinSweepsWhatIsSettled(t *testing.T) {
 			w.Stage("ann", u)
 		}
 
-		imported := api.ImportedUnit("real", loop.Evaluation, 0, 10)
+		imported := api.ImportedUnit("real", sample.Evaluation, 0, 10)
 		w.Stage(api.ImportWorker, imported)
 		left := func(worker string) []loop.Unit {
 			staged, err := w.Lake.StagedUnits(t.Context(), worker)

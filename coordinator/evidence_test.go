@@ -6,6 +6,7 @@ import (
 
 	"hone/coordinator"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 )
 
@@ -49,7 +50,7 @@ learn_from:
 			Models: []loop.EvidenceModel{
 				{ModelLine: "net", Version: "v3", Task: "detect"}, {ModelLine: "net", Version: "v2", Task: "detect", Age: 1},
 				{ModelLine: "net", Version: "v3", Task: "detect", Metric: "loss", From: 1}, {ModelLine: "net", Version: "v2", Task: "detect", Metric: "loss", From: 1, Age: 1}},
-			Sliced: []loop.Sliced{{Round: 2, Domain: loop.Evaluation, Component: 1, Slice: low}, {Round: 3, Domain: loop.Evaluation, Component: 1, Slice: low}}}
+			Sliced: []loop.Sliced{{Round: 2, Domain: sample.Evaluation, Component: 1, Slice: low}, {Round: 3, Domain: sample.Evaluation, Component: 1, Slice: low}}}
 		if !reflect.DeepEqual(q, want) {
 			t.Errorf("asked for\n%+v, want\n%+v", q, want)
 		}

@@ -20,6 +20,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/spec/period"
 )
 
@@ -58,8 +60,8 @@ func (c *Coordinator) Import(
 		return out, err
 	}
 
-	domain, ok := loop.ParseDomain(body.Split)
-	if !ok || domain == loop.Probe {
+	domain, ok := sample.ParseDomain(body.Split)
+	if !ok || domain == sample.Probe {
 		return out, invalid.Errorf("split", "%q; train and evaluation are allowed", body.Split)
 	}
 
@@ -236,7 +238,7 @@ type importJob struct {
 	t           *term
 	name        string
 	privateTo   string // see [state.Import]
-	domain      loop.Domain
+	domain      sample.Domain
 	body        *api.Import
 	lifetime    time.Duration
 	space       *loop.Space
@@ -302,7 +304,7 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 		ExpectedLatest: lastNumber,
 		Space:          i.space.Name,
 		Domain:         i.domain,
-		Origin:         loop.Origin(i.body.Origin),
+		Origin:         evidence.Origin(i.body.Origin),
 		Content:        content,
 		Protected:      i.body.Protected,
 		Lifetime:       i.lifetime.Microseconds(),

@@ -11,6 +11,7 @@ import (
 	"hone/dataio/erased"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // An erased example is still in its owner's folder. An import leaves it out, so that the erasure is final (C35).
@@ -66,7 +67,7 @@ func (i *importJob) findErasedInUnit(ctx context.Context, gone *erased.Set, firs
 		}
 
 		// A sample that is malformed, or is not that of its row, fails when it is packed.
-		_, members, _, _ := loop.ReadSample(entries, loop.MaxSampleBytes)
+		_, members, _, _ := sample.ReadSample(entries, sample.MaxSampleBytes)
 		if gone.Has(members) {
 			i.omitted[first+uint64(j)] = true
 			i.erasedNames = append(i.erasedNames, row.Example)

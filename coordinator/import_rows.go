@@ -17,6 +17,8 @@ import (
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // An importer stages its data in units. Each unit has a file of rows, with one JSON line per sample: its example's
@@ -135,7 +137,7 @@ func (i *importJob) checkRow(row *api.ImportRow) {
 	if !api.ValidExample(row.Example) {
 		i.addFieldError(row.Example, "example", "a name has 1 to 1024 bytes of UTF-8 without control characters")
 	}
-	if row.Digest.IsZero() || row.Bytes <= 0 || row.Bytes > loop.MaxSampleBytes {
+	if row.Digest.IsZero() || row.Bytes <= 0 || row.Bytes > sample.MaxSampleBytes {
 		i.addFieldError(row.Example, "digest", "%d bytes with digest %s are not a valid sample", row.Bytes, row.Digest)
 	}
 	_, problems := api.ReadScenario(i.space, row.Scenario)
@@ -152,7 +154,7 @@ func (i *importJob) values(scenario map[string]any) []float64 {
 		factor := &i.space.Factors[f]
 		value, ok := scenario[factor.Name].(float64)
 		values[f] = math.NaN()
-		if ok && factor.Kind == loop.Numeric {
+		if ok && factor.Kind == space.Numeric {
 			values[f] = factor.Wrap(value)
 		}
 	}

@@ -76,7 +76,7 @@ func (c *Coordinator) inspectSamples(ctx context.Context, d *leader.Decision, e 
 	}
 
 	if needsLikeness {
-		var scores []loop.SampleScores
+		var scores []evidence.SampleScores
 		switch {
 		case len(d.Photographs) > 0:
 			scores, err = x.followPhotographs(ctx, d)
@@ -103,7 +103,9 @@ func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) 
 	}
 
 	x := &inspection{c: c, query: q}
-	x.count = func(first, last int) uint64 { return state.Count(snapshot.Select(q.Campaign, loop.Train, first, last)) }
+	x.count = func(first, last int) uint64 {
+		return state.Count(snapshot.Select(q.Campaign, sample.Train, first, last))
+	}
 	c.node.View(func(s *state.State) {
 		version, _ := s.Space(q.Space, q.SpaceVersion)
 		x.space = version.Space
@@ -117,7 +119,7 @@ func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) 
 }
 
 // likeness gives each of up to maxCompared samples of all rounds one score of its likeness to the real images.
-func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) {
+func (x *inspection) likeness(ctx context.Context) ([]evidence.SampleScores, error) {
 	samples, err := x.choose(ctx, x.firstRound, x.query.LastRound, maxCompared)
 	if err != nil {
 		return nil, err
@@ -131,12 +133,12 @@ func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) 
 	if err != nil {
 		return nil, err
 	}
-	return []loop.SampleScores{x.scoreTable(x.query.TiltBy, scenarios, values)}, nil
+	return []evidence.SampleScores{x.scoreTable(x.query.TiltBy, scenarios, values)}, nil
 }
 
 // objectsAndViews scores the objects of recent samples, if the campaign has labelled photographs. It compares whole
 // images too if the reference has other photographs, or if there are too few objects.
-func (x *inspection) objectsAndViews(ctx context.Context) ([]loop.SampleScores, error) {
+func (x *inspection) objectsAndViews(ctx context.Context) ([]evidence.SampleScores, error) {
 	real, err := x.c.options.Inspector.Reference(ctx, x.space, x.gating)
 	if err != nil {
 		return nil, err
@@ -158,7 +160,7 @@ func (x *inspection) objectsAndViews(ctx context.Context) ([]loop.SampleScores, 
 }
 
 // objects scores recent samples by their objects. It returns nil if they or the photographs have too few.
-func (x *inspection) objects(ctx context.Context, real *description.Reference) ([]loop.SampleScores, error) {
+func (x *inspection) objects(ctx context.Context, real *description.Reference) ([]evidence.SampleScores, error) {
 	recent, err := x.chooseRecent(ctx, minForObjects, maxForObjects)
 	if err != nil {
 		return nil, err
@@ -175,14 +177,14 @@ func (x *inspection) objects(ctx context.Context, real *description.Reference) (
 	x.hasScoredObjects = true
 	scores := x.scoreTable(evidence.LabelledObjects, scenarios, values)
 	scores.Unscored = 0 // samples without objects deserve no warning
-	return []loop.SampleScores{scores}, nil
+	return []evidence.SampleScores{scores}, nil
 }
 
 // likenessByComparison scores the samples of the recent rounds once per way of comparing images, such as by colour.
 // Each result names that way (View), and says how well it tells samples from real images (Gap).
 func (x *inspection) likenessByComparison(
 	ctx context.Context, real *description.Reference,
-) ([]loop.SampleScores, error) {
+) ([]evidence.SampleScores, error) {
 	// The earliest samples, which are tilted least, decide whether the real images are compared whole or in tiles.
 	earliest, err := x.choose(ctx, x.firstRound, x.firstRound, neighbours.FramingImages)
 	if err != nil {
@@ -205,7 +207,7 @@ func (x *inspection) likenessByComparison(
 	}
 
 	x.unreached = compared.Unreached
-	return lists.Map(compared.Views, func(c neighbours.Comparison) loop.SampleScores {
+	return lists.Map(compared.Views, func(c neighbours.Comparison) evidence.SampleScores {
 		scores := x.scoreTable(x.query.TiltBy, scenarios, c.Scores)
 		scores.View = c.View
 		scores.Gap = c.Gap
@@ -214,7 +216,7 @@ func (x *inspection) likenessByComparison(
 }
 
 // labels returns the properties of the labels that vary among the earliest samples.
-func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
+func (x *inspection) labels(ctx context.Context) ([]evidence.SampleScores, error) {
 	last := x.firstRound
 	for last < x.query.LastRound && x.count(x.firstRound, last) < maxSummarised {
 		last++
@@ -244,7 +246,7 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 		}
 	}
 
-	var labels []loop.SampleScores
+	var labels []evidence.SampleScores
 	add := func(property string, value func(annotation.Summary) float64) {
 		scores := x.scoreTable(property, scenarios, lists.Map(summaries, value))
 		if scores.Scored > 0 && slices.Min(scores.Values) < slices.Max(scores.Values) {
@@ -285,7 +287,7 @@ func (x *inspection) choose(ctx context.Context, first, last int, limit uint64) 
 	selection := loop.Selection{
 		Space:      x.query.Space,
 		Campaign:   x.query.Campaign,
-		Domain:     loop.Train,
+		Domain:     sample.Train,
 		FirstRound: first,
 		LastRound:  last,
 		AtLeast:    x.query.AtLeast,
@@ -323,7 +325,7 @@ func (x *inspection) storedSample(ctx context.Context, digest loop.Digest, at lo
 		if err != nil {
 			return nil, err
 		}
-		_, members, _, err := loop.ReadSample(stored, loop.MaxSampleBytes)
+		_, members, _, err := sample.ReadSample(stored, sample.MaxSampleBytes)
 		return members, err
 	}}
 }
@@ -353,8 +355,8 @@ func (x *inspection) scenarios(names []loop.Name) ([]loop.Scenario, error) {
 // scoreTable joins scenarios with their values, and leaves out those whose value is NaN.
 // The result has a column per factor: each sample's level (Codes) and, for a tilt that accumulates, its position
 // within that level's numeric bin (Positions).
-func (x *inspection) scoreTable(measure string, scenarios []loop.Scenario, values []float64) loop.SampleScores {
-	out := loop.SampleScores{Model: measure, Codes: make([][]loop.Code, len(x.space.Factors))}
+func (x *inspection) scoreTable(measure string, scenarios []loop.Scenario, values []float64) evidence.SampleScores {
+	out := evidence.SampleScores{Model: measure, Codes: make([][]loop.Code, len(x.space.Factors))}
 	if x.query.Accumulate {
 		out.Positions = make([][]uint8, len(x.space.Factors))
 	}

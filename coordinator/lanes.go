@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // SlottedGates is a gate stage in which some gates have slots of their own, as gate programs do. A slot judges one
@@ -255,7 +256,7 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	size := batchSize(capacity)
 	n := 0
 	for _, d := range waiting {
-		if batch.samples >= size || batch.samples+d.Unit.Count > loop.MaxUnit {
+		if batch.samples >= size || batch.samples+d.Unit.Count > sample.MaxUnit {
 			break
 		}
 		batch.samples += d.Unit.Count
@@ -317,5 +318,5 @@ func batchSize(c loop.GateCapacity) int {
 	if c.Interval > 0 {
 		size = max(size, int(batchTime/c.Interval))
 	}
-	return min(size/c.Machines, loop.MaxUnit)
+	return min(size/c.Machines, sample.MaxUnit)
 }

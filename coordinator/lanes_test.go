@@ -18,6 +18,7 @@ import (
 	"hone/coordinator"
 	"hone/gate"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 	"hone/tests/long"
 )
@@ -120,7 +121,7 @@ func (w *world) generate(ctx context.Context, session, name string, each time.Du
 		for i := range u.Count {
 			from := len(d.Bytes)
 			var digest loop.Digest
-			d.Bytes, digest, _ = loop.AppendSample(d.Bytes, u.Name(i).Key(), []loop.Member{{Ext: "txt", Bytes: []byte(u.Campaign + u.Name(i).Key())}})
+			d.Bytes, digest, _ = sample.AppendSample(d.Bytes, u.Name(i).Key(), []loop.Member{{Ext: "txt", Bytes: []byte(u.Campaign + u.Name(i).Key())}})
 			d.Samples = append(d.Samples, loop.Staged{Index: u.Name(i).Index, Digest: digest, Offset: int64(from), Length: int64(len(d.Bytes) - from)})
 		}
 		w.Coord.Deliver(session, []loop.Delivery{d}, func() {}, func([]loop.Answer) { <-kept })

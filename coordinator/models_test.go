@@ -8,6 +8,8 @@ import (
 
 	"hone/coordinator"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/tests/coordinatortest"
 )
 
@@ -49,7 +51,7 @@ func TestTwoCampaignsOfOneLine(t *testing.T) {
 					if int(m.Age) < e.Len() {
 						continue // the same version, on another set
 					}
-					e.Append(loop.Line{Codes: []loop.Code{0, 1}, Age: m.Age, Source: loop.SourceTarget, Origin: loop.Synthetic, Rows: 100, Failures: 20})
+					e.Append(evidence.Line{Codes: []loop.Code{0, 1}, Age: m.Age, Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 100, Failures: 20})
 				}
 				return e, nil
 			}

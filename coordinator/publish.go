@@ -12,6 +12,7 @@ import (
 	"hone/internal/fault"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // publishStep executes a step that publishes, and returns the action that decides when the next step begins.
@@ -52,9 +53,9 @@ func (c *campaignRunner) publishStep(ctx context.Context, step *leader.Step) (le
 const revisionPause = 4
 
 // deferredHashTime estimates how long the digest of the latest revised version will take, if it has none yet.
-func (c *campaignRunner) deferredHashTime(domain loop.Domain) time.Duration {
+func (c *campaignRunner) deferredHashTime(domain sample.Domain) time.Duration {
 	set := c.name
-	if domain == loop.Evaluation {
+	if domain == sample.Evaluation {
 		set = loop.EvaluationSet(c.name)
 	}
 
@@ -90,7 +91,7 @@ func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
 // that the state's DatasetStart gives; an evaluation version has only this round's samples. If revises is not 0, it
 // publishes that round's version again, with the replacements of its withdrawn samples (C13). A version whose privacy
 // audit exceeds its bound is withheld instead (C31).
-func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
+func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, domain sample.Domain, revises int) error {
 	t := c.t
 	name := campaign.Campaign.Name
 	round := cmp.Or(revises, campaign.Round)
@@ -98,7 +99,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 	t.node.View(func(s *state.State) { selection.FirstRound = s.DatasetStart(name, round) })
 
 	set := name // the dataset
-	if domain == loop.Evaluation {
+	if domain == sample.Evaluation {
 		set = loop.EvaluationSet(name)
 		selection.FirstRound = round
 	}

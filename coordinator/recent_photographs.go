@@ -7,13 +7,14 @@ import (
 	"hone/coordinator/leader"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/loop/space"
 	"hone/media/description"
 )
 
 // followPhotographs compares the recent samples with the recent photographs, and records in the budget which versions
 // those were (C48). Without usable new photographs it returns no scores, so that the tilt stays.
-func (x *inspection) followPhotographs(ctx context.Context, d *leader.Decision) (scores []loop.SampleScores, _ error) {
+func (x *inspection) followPhotographs(ctx context.Context, d *leader.Decision) (scores []evidence.SampleScores, _ error) {
 	var objectVersions []loop.Reference // set once new labelled objects have given scores
 	var idle []leader.PhotographSource
 	for _, source := range d.Photographs { // the objects come first
@@ -57,8 +58,8 @@ func (x *inspection) followPhotographs(ctx context.Context, d *leader.Decision) 
 
 // compareWithPool scores the samples by the usable candidates, and completes their record in the budget, if it has one.
 func (x *inspection) compareWithPool(
-	ctx context.Context, candidates description.Candidates, budget *loop.Budget,
-) (scores []loop.SampleScores, _ error) {
+	ctx context.Context, candidates description.Candidates, budget *space.Budget,
+) (scores []evidence.SampleScores, _ error) {
 	pool, err := x.c.options.Inspector.Pool(ctx, x.space, candidates)
 	switch {
 	case err != nil, len(pool.Used) == 0:

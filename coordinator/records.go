@@ -9,6 +9,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Records returns the status of campaigns, datasets, models and policies, for SQL queries.
@@ -143,7 +144,7 @@ func campaignRecord(s *state.State, c *state.Campaign) loop.CampaignRecord {
 		Generator: spec.Generator,
 		Gates:     spec.Gates,
 		Samples:   spec.Samples,
-		Committed: c.Domains[loop.Train].Committed,
+		Committed: c.Domains[sample.Train].Committed,
 		Rejected:  c.Total.Rejected,
 		Abandoned: c.Total.Abandoned,
 		Round:     c.Round,

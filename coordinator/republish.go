@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Subset is some of a dataset version's samples, to be published under another name.
@@ -71,7 +72,7 @@ func (p *republication) changed() (changed bool) {
 
 // checkDatasetName rejects invalid names and those reserved for campaigns' rounds.
 func (t *term) checkDatasetName(name string) (err error) {
-	if !loop.ValidName(name) {
+	if !sample.ValidName(name) {
 		return invalid.NotAName("name", name).
 			WithRemedy(invalid.NameRule)
 	}

@@ -7,6 +7,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/decide"
 )
 
 // Decide returns the round that a campaign would open now. It is a dry run and stores nothing.
@@ -21,9 +22,9 @@ func (c *Coordinator) Decide(
 }
 
 // SimulationInputs returns what a campaign's next round would be decided from if it had the given policy. The evidence
-// is nil if there is none. It includes the generation times, which a [loop.Chain] omits unless the policy uses them.
+// is nil if there is none. It includes the generation times, which a [decide.Chain] omits unless the policy uses them.
 func (c *Coordinator) SimulationInputs(
-	ctx context.Context, campaign *state.Campaign, previous *state.Round, policy *loop.Policy,
+	ctx context.Context, campaign *state.Campaign, previous *state.Round, policy *decide.Policy,
 ) (*leader.Decision, *loop.Evidence, error) {
 	t, err := c.currentTerm()
 	if err != nil {

@@ -17,7 +17,7 @@ type Scenarios struct {
 	// Round is the round of the latest sample. Translation leads from that round's version to SpaceVersion.
 	Round       loop.Definition
 	Translation *space.Translation
-	sampler     *loop.Sampler
+	sampler     *space.Sampler
 }
 
 // Of returns a sample's scenario in SpaceVersion.
@@ -53,7 +53,7 @@ func (x *Scenarios) load(round int) (err error) {
 		return loop.NotFound("round", "campaign %q has no round %d", x.Campaign, round)
 	}
 
-	x.sampler, err = loop.NewSampler(x.Translation.From, &x.Round.Round)
+	x.sampler, err = space.NewSampler(x.Translation.From, &x.Round.Round)
 	return err
 }
 

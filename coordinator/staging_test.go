@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 )
 
@@ -25,7 +26,7 @@ type bucket struct {
 func (b *bucket) UploadTarget(_ context.Context, _, unitID string, _ int64) (loop.UploadTarget, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	u, err := loop.ParseUnit(unitID)
+	u, err := sample.ParseUnit(unitID)
 	b.units = append(b.units, u)
 	return loop.UploadTarget{URL: unitID}, err
 }

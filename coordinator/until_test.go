@@ -9,6 +9,8 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/tests/coordinatortest"
 )
 
@@ -21,7 +23,7 @@ func TestUntil(t *testing.T) {
 		w.View.Set(func(v *coordinatortest.View) {
 			v.EvidenceOf = func(loop.EvidenceQuery) (loop.Evidence, error) {
 				e := loop.Evidence{}
-				e.Append(loop.Line{Codes: []loop.Code{0, 1}, Source: loop.SourceTarget, Origin: loop.Synthetic, Rows: 100, Failures: failures})
+				e.Append(evidence.Line{Codes: []loop.Code{0, 1}, Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 100, Failures: failures})
 				return e, nil
 			}
 		})
@@ -80,9 +82,9 @@ func TestMoney(t *testing.T) {
 			w.View.Set(func(v *coordinatortest.View) {
 				v.EvidenceOf = func(q loop.EvidenceQuery) (loop.Evidence, error) {
 					e := loop.Evidence{}
-					e.Append(loop.Line{Codes: []loop.Code{0, 1}, Source: loop.SourceTarget, Origin: loop.Synthetic, Rows: 100, Failures: 20})
+					e.Append(evidence.Line{Codes: []loop.Code{0, 1}, Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 100, Failures: 20})
 					if q.Timed {
-						e.AddMade(loop.Made{Accepted: 50, Millis: 50_000})
+						e.AddMade(evidence.Made{Accepted: 50, Millis: 50_000})
 					}
 					return e, nil
 				}
@@ -147,11 +149,11 @@ func TestMoneyPaysForMoreAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 				w.Campaign(strings.Replace(coordinatortest.ThreeRounds, "samples: 90", "samples: 90\nmoney: 0.1365\nprice: {gpu_hour: 3.6, currency: EUR}", 1))
-				took := loop.Made{Accepted: 50, Millis: 50_000}
+				took := evidence.Made{Accepted: 50, Millis: 50_000}
 				w.View.Set(func(v *coordinatortest.View) {
 					v.EvidenceOf = func(q loop.EvidenceQuery) (loop.Evidence, error) {
 						e := loop.Evidence{}
-						e.Append(loop.Line{Codes: []loop.Code{0, 1}, Source: loop.SourceTarget, Origin: loop.Synthetic, Rows: 100, Failures: 20})
+						e.Append(evidence.Line{Codes: []loop.Code{0, 1}, Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 100, Failures: 20})
 						if q.Timed {
 							e.AddMade(took)
 						}
@@ -172,7 +174,7 @@ func TestMoneyPaysForMoreAgain(t *testing.T) {
 					}
 				}
 
-				took = loop.Made{Accepted: 93, Millis: then.millis}
+				took = evidence.Made{Accepted: 93, Millis: then.millis}
 				w.Work(ann, "ann")
 				w.Train("2")
 				w.Work(ann, "ann")
@@ -251,9 +253,9 @@ func TestMoreForWhatGrows(t *testing.T) {
 		w.View.Set(func(v *coordinatortest.View) {
 			v.EvidenceOf = func(q loop.EvidenceQuery) (loop.Evidence, error) {
 				e := loop.Evidence{}
-				e.Append(loop.Line{Codes: []loop.Code{0, 1}, Source: loop.SourceTarget, Origin: loop.Synthetic, Rows: 100, Failures: 20})
+				e.Append(evidence.Line{Codes: []loop.Code{0, 1}, Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 100, Failures: 20})
 				if q.Timed {
-					e.AddMade(loop.Made{Accepted: 25, Millis: 50_000})
+					e.AddMade(evidence.Made{Accepted: 25, Millis: 50_000})
 				}
 				return e, nil
 			}

@@ -8,6 +8,8 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 )
 
 // Manifests looks up single rows of manifests. Package lake implements it.
@@ -74,7 +76,7 @@ func Withdrawn(
 }
 
 // withdrawnSample returns a resolved sample in which every factor's level is unknown.
-func withdrawnSample(space *loop.Space, digest loop.Digest, domain loop.Domain, weight float64) loop.Resolved {
+func withdrawnSample(space *loop.Space, digest loop.Digest, domain sample.Domain, weight float64) loop.Resolved {
 	n := len(space.Factors)
 	return loop.Resolved{
 		SpaceVersion: space.Version,
@@ -82,6 +84,6 @@ func withdrawnSample(space *loop.Space, digest loop.Digest, domain loop.Domain, 
 		Domain:       domain,
 		Weight:       weight,
 		Withdrawn:    true,
-		Scenario:     loop.Scenario{Codes: slices.Repeat([]loop.Code{loop.Unknown}, n), Fractions: make([]uint32, n)},
+		Scenario:     loop.Scenario{Codes: slices.Repeat([]loop.Code{loopspace.Unknown}, n), Fractions: make([]uint32, n)},
 	}
 }

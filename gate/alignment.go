@@ -11,6 +11,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/media/quality/neighbours"
 )
 
@@ -131,7 +132,7 @@ func classReferences(ctx context.Context, data *Data, classFactor int) (*neighbo
 		at, _ := slices.BinarySearchFunc(byClass[label], s.Digest, func(r reference, d loop.Digest) int {
 			return bytes.Compare(r.digest[:], d[:])
 		})
-		if at == limit || (classFactor >= 0 && s.Scenario.Codes[classFactor] == loop.Unknown) {
+		if at == limit || (classFactor >= 0 && s.Scenario.Codes[classFactor] == space.Unknown) {
 			continue
 		}
 

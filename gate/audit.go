@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	"hone/media/quality/membership"
 	"hone/media/quality/neighbours"
 )
@@ -198,7 +199,7 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 	for stored, err := range samples {
 		sample := new(Sample)
 		if err == nil {
-			_, sample.Members, _, err = loop.ReadSample(stored, loop.MaxSampleBytes)
+			_, sample.Members, _, err = loopsample.ReadSample(stored, loopsample.MaxSampleBytes)
 		}
 		if err != nil || groupCtx.Err() != nil {
 			group.Go(func() error { return err }) // reports a read error through Wait

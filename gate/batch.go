@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file forms batches from the queue of a gate's slots (slots.go). Every sample waits for a slot in its own
@@ -27,7 +28,7 @@ type Batched interface {
 // batchSize returns how many samples a gate judges in one slot.
 func batchSize(g Gate) int {
 	if b, ok := g.(Batched); ok {
-		return min(max(1, b.Batch()), loop.MaxUnit)
+		return min(max(1, b.Batch()), sample.MaxUnit)
 	}
 	return 1
 }

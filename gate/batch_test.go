@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // batcher takes a second per call, and rejects odd indices.
@@ -86,7 +87,7 @@ func TestBatches(t *testing.T) {
 			stage := New(Options{Lake: s, Gates: []Gate{g}})
 			var deliveries []loop.Delivery
 			for i := range c.units {
-				deliveries = append(deliveries, deliver(t, s, unitOf(loop.Train, 0, uint64(i*c.unit), c.unit), members(t)))
+				deliveries = append(deliveries, deliver(t, s, unitOf(sample.Train, 0, uint64(i*c.unit), c.unit), members(t)))
 			}
 
 			began := time.Now()
@@ -110,7 +111,7 @@ func TestBatchHasDistinctIndices(t *testing.T) {
 		s, g := newMemoryLake(), &batcher{slots: 1, batch: 64}
 		began := time.Now()
 		wantOwnVerdicts(t, judgeAll(t, New(Options{Lake: s, Gates: []Gate{g}}), lookupOf(world(t), "batcher"),
-			deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t)), deliver(t, s, unitOf(loop.Evaluation, 0, 0, 10), members(t)))...)
+			deliver(t, s, unitOf(sample.Train, 0, 0, 10), members(t)), deliver(t, s, unitOf(sample.Evaluation, 0, 0, 10), members(t)))...)
 		if took := time.Since(began); took > 3*time.Second {
 			t.Errorf("%s for the calls %v", took, g.calls)
 		}
@@ -123,9 +124,9 @@ func TestBatchesKeepPriority(t *testing.T) {
 		s, g := newMemoryLake(), &batcher{slots: 1, batch: 8}
 		stage, definition := New(Options{Lake: s, Gates: []Gate{g}}), world(t)
 		lookup := func(string, int) (*loop.Definition, []string, error) { return definition, []string{"batcher"}, nil }
-		other := unitOf(loop.Train, 0, 100, 3)
+		other := unitOf(sample.Train, 0, 100, 3)
 		other.Campaign = "urgent"
-		bulk, urgent := deliver(t, s, unitOf(loop.Train, 0, 0, 40), members(t)), deliver(t, s, other, members(t))
+		bulk, urgent := deliver(t, s, unitOf(sample.Train, 0, 0, 40), members(t)), deliver(t, s, other, members(t))
 		urgent.Priority = 1
 		var running sync.WaitGroup
 		running.Go(func() { wantOwnVerdicts(t, judgeAll(t, stage, lookup, bulk)...) })
@@ -150,7 +151,7 @@ func TestPoisonSampleInABatch(t *testing.T) {
 			stage := New(Options{Lake: s, Gates: []Gate{g}})
 			var deliveries []loop.Delivery
 			for i := range 4 {
-				deliveries = append(deliveries, deliver(t, s, unitOf(loop.Train, 0, uint64(6*i), 6), members(t)))
+				deliveries = append(deliveries, deliver(t, s, unitOf(sample.Train, 0, uint64(6*i), 6), members(t)))
 			}
 
 			for round := range 2 {
@@ -180,7 +181,7 @@ func TestCancelledDeliveryInABatch(t *testing.T) {
 
 				var running sync.WaitGroup
 				for i, count := range []int{1, 6, 6} {
-					d := deliver(t, s, unitOf(loop.Train, 0, uint64(6*i), count), members(t))
+					d := deliver(t, s, unitOf(sample.Train, 0, uint64(6*i), count), members(t))
 					running.Go(func() {
 						if i != cancelled+1 {
 							wantOwnVerdicts(t, judgeAll(t, stage, lookup, d)...)

@@ -129,7 +129,7 @@ func ClassFactor(space *loop.Space) int {
 // References reads the datasets that gates' parameters name.
 type References interface {
 	// Samples yields, in manifest order, the samples of a dataset version whose digest keep accepts. Their scenarios
-	// are coded in space; factors and levels that the dataset lacks are loop.Unknown. It fails if the version's
+	// are coded in space; factors and levels that the dataset lacks are space.Unknown. It fails if the version's
 	// manifest is not the pinned one, and ends at the first error.
 	Samples(ctx context.Context, r loop.Reference, space *loop.Space, keep func(loop.Digest) bool) iter.Seq2[*Sample, error]
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/callfiles"
 	"hone/media/quality/fingerprint"
 )
@@ -233,7 +234,7 @@ func TestDuplicatesBadInput(t *testing.T) {
 // Rows have fingerprints, and a gate machine's result is refused without them.
 func TestRowsHaveFingerprints(t *testing.T) {
 	lake := newMemoryLake()
-	delivery := deliver(t, lake, unitOf(loop.Train, 0, 0, 2), members(t))
+	delivery := deliver(t, lake, unitOf(sample.Train, 0, 0, 2), members(t))
 	for gate, want := range map[string]bool{"duplicates": true, "blank": false} {
 		stage := New(Options{Lake: lake})
 		judged := judgeAll(t, stage, lookupOf(world(t), gate), delivery)[0]

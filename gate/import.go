@@ -7,6 +7,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Import rehashes and packs staged samples that Hone did not generate, without running any gate. The result is like
@@ -61,7 +62,7 @@ func (s *Stage) importSamples(ctx context.Context, p *packer, omitted map[uint64
 		name := d.Unit.Name(i)
 		if index := first + uint64(len(j.Samples)); index != name.Index {
 			name.Index = index
-			renamed, _, err := loop.AppendSample(nil, name.Key(), members)
+			renamed, _, err := sample.AppendSample(nil, name.Key(), members)
 			if err != nil {
 				held.release()
 				return err

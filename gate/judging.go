@@ -16,6 +16,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )
@@ -27,7 +28,7 @@ type deliveryJudge struct {
 	stage      *Stage
 	delivery   *loop.Delivery
 	definition *loop.Definition
-	sampler    *loop.Sampler
+	sampler    *space.Sampler
 	gates      []Gate
 	// versions is the list of gate versions that is recorded in rows.
 	versions string
@@ -178,7 +179,7 @@ func (dj *deliveryJudge) deriveRow(i int) (result, error) {
 	return result{row: loop.SampleRow{
 		Campaign:  d.Unit.Campaign,
 		Name:      name,
-		Seed:      loop.SampleSeed(dj.definition.Seed, name),
+		Seed:      sample.SampleSeed(dj.definition.Seed, name),
 		Scenario:  scenario,
 		Weight:    weight,
 		Worker:    d.Worker,
@@ -191,7 +192,7 @@ func (dj *deliveryJudge) deriveRow(i int) (result, error) {
 // the whole delivery (C16).
 func (dj *deliveryJudge) parseAndVerify(i int, b []byte) ([]loop.Member, loop.Digest, error) {
 	field := invalid.Index("samples", i)
-	key, members, digest, err := loop.ReadSample(b, loop.MaxSampleBytes)
+	key, members, digest, err := sample.ReadSample(b, sample.MaxSampleBytes)
 	if err != nil {
 		return nil, digest, invalid.At(field, err)
 	}

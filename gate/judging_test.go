@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // C4: a sample that its generator could not make is rejected with the error, and the others count.
 func TestFailedSamples(t *testing.T) {
 	for _, failed := range [][]int{{0, 2, 4}, {1}, {0, 1, 2, 3, 4}} {
 		s, d := newMemoryLake(), world(t)
-		u := unitOf(loop.Train, 1, 100, 5)
+		u := unitOf(sample.Train, 1, 100, 5)
 		delivery := deliver(t, s, u, members(t))
 		for _, i := range failed {
 			row := &delivery.Samples[i]

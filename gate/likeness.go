@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/media/annotation"
 	"hone/media/description"
 	"hone/media/imagefile"
@@ -101,10 +102,10 @@ const maxDescribedRound = 4000
 
 // isLikelyCompared reports whether a sample is a training sample of a small round.
 func isLikelyCompared(s *Sample) bool {
-	if s.judge == nil || s.Name.Domain != loop.Train {
+	if s.judge == nil || s.Name.Domain != sample.Train {
 		return false
 	}
-	return s.judge.definition.Round.Quota(loop.Train) <= maxDescribedRound
+	return s.judge.definition.Round.Quota(sample.Train) <= maxDescribedRound
 }
 
 // steeringSamples thins the reference to about limit images, by digest, and yields those that are not held out.

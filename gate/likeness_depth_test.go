@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // noisySample is a grey image of about that brightness, from 0 to 1, in the low bits of a 16-bit file.
@@ -39,7 +40,7 @@ func TestLikenessIgnoresTheBitDepth(t *testing.T) {
 		var stored [][]byte
 		for i := range 60 {
 			sample := noisySample(t, random, brightness[i%3], bits.samples)
-			b, _, err := loop.AppendSample(nil, loop.Name{Domain: loop.Train, Round: 1}.Key(), sample.Members)
+			b, _, err := loopsample.AppendSample(nil, loop.Name{Domain: loopsample.Train, Round: 1}.Key(), sample.Members)
 			if err != nil {
 				t.Fatal(err)
 			}

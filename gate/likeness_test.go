@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/description"
 	"hone/media/quality/neighbours"
 )
@@ -69,7 +70,7 @@ func TestLikenessIgnoresHeldOutImages(t *testing.T) {
 		stage, gating, _ := c.load("likeness", `{"reference":"`+reference+`"}`)
 		all, err := stage.Likeness(t.Context(), c.space, gating, func(yield func([]byte, error) bool) {
 			for _, s := range samples {
-				if stored, _, err := loop.AppendSample(nil, loop.Name{Domain: loop.Train, Round: 1}.Key(), s.Members); !yield(stored, err) {
+				if stored, _, err := sample.AppendSample(nil, loop.Name{Domain: sample.Train, Round: 1}.Key(), s.Members); !yield(stored, err) {
 					return
 				}
 			}
@@ -97,7 +98,7 @@ func TestLikenessDescribesTheSamplesThatItJudges(t *testing.T) {
 	judgeAndCompare := func() (isRead bool) {
 		judged := samples[:2]
 		samples = samples[2:]
-		unit := loop.Unit{Campaign: "loop", Domain: loop.Train, Round: 3, Count: 2}
+		unit := loop.Unit{Campaign: "loop", Domain: sample.Train, Round: 3, Count: 2}
 		delivery := deliver(t, lake, unit, func(index uint64) []loop.Member { return judged[index].Members })
 		results, err := stage.Judge(t.Context(), lookupOf(definition, "likeness"), 1, []loop.Delivery{delivery})
 		if err != nil || results[0].Err != nil {

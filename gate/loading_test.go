@@ -13,6 +13,8 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 )
 
 // slowReferences yields nothing until an error, or nil, is sent to release.
@@ -43,7 +45,7 @@ func TestLoadingDelaysNoOtherCampaign(t *testing.T) {
 		references := slowReferences{MemoryReferences{"real": ladder(&definition.Space, day, 19)}, make(chan error)}
 		stage := New(Options{Lake: lake, Gates: []Gate{meter{}, Blank{}}, References: references, LoadWait: time.Second})
 		defer stage.Close()
-		d := deliver(t, lake, unitOf(loop.Train, 0, 0, 1), func(uint64) []loop.Member { return metered(nil, day, 0, 0).Members })
+		d := deliver(t, lake, unitOf(sample.Train, 0, 0, 1), func(uint64) []loop.Member { return metered(nil, day, 0, 0).Members })
 		judge := func(gate string) loop.Judged { return judgeAll(t, stage, lookupOf(definition, gate), d)[0] }
 		status := func() api.GateStatus {
 			return stage.Status(&definition.Space, []string{"meter"}, definition.Gating, false)[0]
@@ -99,7 +101,7 @@ func TestPrivateGateNeverRunsUncalibrated(t *testing.T) {
 func TestPin(t *testing.T) {
 	space := &world(t).Space
 	image := members(t)(0)
-	unlit := &Sample{Scenario: loop.Scenario{Codes: []loop.Code{loop.Unknown, 0}}, Members: image}
+	unlit := &Sample{Scenario: loop.Scenario{Codes: []loop.Code{loopspace.Unknown, 0}}, Members: image}
 	lit := &Sample{Scenario: loop.Scenario{Codes: []loop.Code{day, 0}}, Members: image}
 	stage := New(Options{References: MemoryReferences{"real": {unlit, lit}, "unlit": {unlit}, "empty": {}, "scores": ladder(space, day, 1)}})
 	pin := func(gate, parameters string) (loop.GateSetups, error) {

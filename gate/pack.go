@@ -6,6 +6,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // packer gathers accepted samples into packs: the tar files in which the lake stores samples. It keeps one open pack
@@ -24,7 +25,7 @@ type packer struct {
 // group identifies the samples that may share a pack.
 type group struct {
 	campaign string
-	domain   loop.Domain
+	domain   loopsample.Domain
 }
 
 // pack is a pack that is being filled.
@@ -72,7 +73,7 @@ func (p *packer) add(ctx context.Context, delivery, sample int, held heldSample)
 	name := p.judged[delivery].Samples[sample].Name
 	size := int64(len(held.bytes))
 	tooLarge := len(open.entries) > 0 && open.bytes+size > p.limit
-	if tooLarge || len(open.entries) == loop.MaxUnit || open.names[name] {
+	if tooLarge || len(open.entries) == loopsample.MaxUnit || open.names[name] {
 		p.put(ctx, open)
 	}
 	if open.names == nil {
@@ -148,7 +149,7 @@ func (p *packer) putPlain(ctx context.Context, samples [][]byte) (loop.Object, e
 				return err
 			}
 		}
-		_, err := w.Write(loop.AppendEnd(nil)) // the blocks that end a tar
+		_, err := w.Write(loopsample.AppendEnd(nil)) // the blocks that end a tar
 		return err
 	})
 }

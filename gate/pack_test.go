@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A unit that was taken for lost may be delivered twice at once, and with other
@@ -14,11 +15,11 @@ import (
 func TestNoNameTwiceInAPack(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
 	deliveries := []loop.Delivery{
-		deliver(t, s, unitOf(loop.Train, 0, 0, 50), members(t)),
-		deliver(t, s, unitOf(loop.Train, 0, 0, 50), members(t)),
-		deliver(t, s, unitOf(loop.Train, 0, 40, 30), members(t)),
-		deliver(t, s, unitOf(loop.Train, 0, 69, 1), members(t)),
-		deliver(t, s, unitOf(loop.Train, 1, 0, 50), members(t)),
+		deliver(t, s, unitOf(sample.Train, 0, 0, 50), members(t)),
+		deliver(t, s, unitOf(sample.Train, 0, 0, 50), members(t)),
+		deliver(t, s, unitOf(sample.Train, 0, 40, 30), members(t)),
+		deliver(t, s, unitOf(sample.Train, 0, 69, 1), members(t)),
+		deliver(t, s, unitOf(sample.Train, 1, 0, 50), members(t)),
 	}
 
 	for _, j := range judgeAll(t, New(Options{Lake: s}), lookupOf(d, "format"), deliveries...) {

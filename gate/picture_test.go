@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // hollow is a grey PNG of width x height that passes for valid until it is decoded.
@@ -118,7 +119,7 @@ func TestASampleKeepsItsImageAcrossAProgramOnlyIfItIsNeededAndThereIsRoom(t *tes
 			free = 0
 		}
 
-		judged := judgeAll(t, stage, lookupOf(world(t), c.gates...), deliver(t, lake, unitOf(loop.Train, 0, 0, 1), members(t, 99)))
+		judged := judgeAll(t, stage, lookupOf(world(t), c.gates...), deliver(t, lake, unitOf(sample.Train, 0, 0, 1), members(t, 99)))
 		if judged[0].Err != nil || len(judged[0].Samples) != 1 || kept != c.kept {
 			t.Errorf("%+v: kept %v, %+v", c, kept, judged[0])
 		}

@@ -12,6 +12,7 @@ import (
 	"testing/iotest"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // smallMemory holds about a hundred of the tests' samples.
@@ -43,7 +44,7 @@ func (l *meteredLake) PutPack(
 	object, err := l.memoryLake.PutPack(ctx, epoch, samples, write)
 	l.meter.Lock()
 	defer l.meter.Unlock()
-	l.held -= int(object.Bytes) - len(loop.AppendEnd(nil))
+	l.held -= int(object.Bytes) - len(sample.AppendEnd(nil))
 	return object, err
 }
 
@@ -69,7 +70,7 @@ func TestConcurrentLargeDeliveriesStayWithinTheMemory(t *testing.T) {
 		lookup := lookupOf(world(t), gates...)
 		var deliveries []loop.Delivery
 		for i := range uint64(4) {
-			deliveries = append(deliveries, deliver(t, lake.memoryLake, unitOf(loop.Train, 0, 150*i, 150), members(t)))
+			deliveries = append(deliveries, deliver(t, lake.memoryLake, unitOf(sample.Train, 0, 150*i, 150), members(t)))
 		}
 
 		var calls sync.WaitGroup
@@ -104,7 +105,7 @@ func TestVerdictsDoNotDependOnTheMemory(t *testing.T) {
 	lake := newMemoryLake()
 	definition := world(t)
 	definition.Gating = &loop.Gating{KeepBytes: 1 << 20}
-	delivery := deliver(t, lake, unitOf(loop.Train, 0, 0, 60), members(t, 20, 59))
+	delivery := deliver(t, lake, unitOf(sample.Train, 0, 0, 60), members(t, 20, 59))
 	want := judgeAll(t, New(Options{Lake: lake}), lookupOf(definition, both...), delivery)[0]
 
 	for _, memory := range []int64{smallMemory, 100 /* less than a sample */} {
@@ -126,7 +127,7 @@ func TestALateFaultFailsAWholeLargeDeliveryAndFreesItsMemory(t *testing.T) {
 	} {
 		lake := newMemoryLake()
 		stage := New(Options{Lake: lake, Memory: smallMemory})
-		delivery := deliver(t, lake, unitOf(loop.Train, 0, 0, 150), members(t))
+		delivery := deliver(t, lake, unitOf(sample.Train, 0, 0, 150), members(t))
 		corrupt(lake, &delivery)
 
 		j := judgeAll(t, stage, lookupOf(world(t), "format"), delivery)[0]
@@ -152,7 +153,7 @@ func (l *interruptedLake) OpenStaged(ctx context.Context, worker, unitID, name s
 
 func TestAnInterruptedDownloadOfABundleIsResumed(t *testing.T) {
 	lake := &interruptedLake{memoryLake: newMemoryLake()}
-	delivery := deliver(t, lake.memoryLake, unitOf(loop.Train, 0, 0, 30), members(t))
+	delivery := deliver(t, lake.memoryLake, unitOf(sample.Train, 0, 0, 30), members(t))
 
 	j := judgeAll(t, New(Options{Lake: lake}), lookupOf(world(t), "format"), delivery)[0]
 

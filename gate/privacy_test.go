@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -167,7 +168,7 @@ func TestAuditFindsWhatTheFilterPassesC31(t *testing.T) {
 
 		err = a.Add(t.Context(), func(yield func([]byte, error) bool) {
 			for _, s := range samples {
-				if b, _, err := loop.AppendSample(nil, "r1-t0-i0-a0", s.Members); !yield(b, err) {
+				if b, _, err := sample.AppendSample(nil, "r1-t0-i0-a0", s.Members); !yield(b, err) {
 					return
 				}
 			}

@@ -18,6 +18,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	loopspace "hone/loop/space"
 	"hone/media/annotation"
 	"hone/media/mediafile"
@@ -174,7 +175,7 @@ func decoderBetween(rowSpace, space *loop.Space) func(map[string]any) loop.Scena
 
 			// A row omits a conditional factor that does not apply to it.
 			if column != "" && !present {
-				scenario.Codes[f] = loop.Absent
+				scenario.Codes[f] = loopspace.Absent
 			}
 		}
 		return scenario
@@ -188,7 +189,7 @@ func SplitDataset(text string) (name string, version int, err error) {
 		version, err = strconv.Atoi(number)
 	}
 	badVersion := versioned && (err != nil || version < 1)
-	if badVersion || !loop.ValidName(name) {
+	if badVersion || !sample.ValidName(name) {
 		return "", 0, invalid.Errorf("", "%.80q is not a dataset", text).WithRemedy("write NAME or NAME@VERSION")
 	}
 	return name, version, nil
@@ -332,7 +333,7 @@ func (s *Stage) probe(
 			return ok || (ext == anyImage && hasImage)
 		})
 		missingFactors = slices.DeleteFunc(missingFactors, func(f int) bool {
-			return sample.Scenario.Codes[f] != loop.Unknown
+			return sample.Scenario.Codes[f] != loopspace.Unknown
 		})
 		lastMembers = lists.Map(sample.Members, func(m loop.Member) string { return m.Ext })
 		count++

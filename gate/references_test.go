@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // A reference that uses a later version of the space, in which a factor and a level were renamed, has the same strata.
@@ -27,8 +28,8 @@ func TestReferenceFollowsRenames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for value, want := range map[any]loop.Code{"dark": low, "day": day, "glare": loop.Unknown, nil: loop.Unknown} {
-		if got := decode(map[string]any{"lighting": value}).Codes; !slices.Equal(got, []loop.Code{want, loop.Unknown}) {
+	for value, want := range map[any]loop.Code{"dark": low, "day": day, "glare": loopspace.Unknown, nil: loopspace.Unknown} {
+		if got := decode(map[string]any{"lighting": value}).Codes; !slices.Equal(got, []loop.Code{want, loopspace.Unknown}) {
 			t.Errorf("lighting=%v is coded as %v", value, got)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file supports human review: it keeps some rejected samples for reviewers to see, and reports how many more
@@ -47,7 +48,7 @@ func (k *keptRejections) offer(dj *deliveryJudge, j *loop.Judged, r *result, b [
 	if !dj.reviewable(row.Gate) || slices.ContainsFunc(k.rows, sameGate) {
 		return
 	}
-	packSize := k.size + int64(len(b)+len(loop.AppendEnd(nil))) // with the archive's end marker
+	packSize := k.size + int64(len(b)+len(sample.AppendEnd(nil))) // with the archive's end marker
 	if packSize > dj.definition.Gating.KeepBytes {
 		return
 	}

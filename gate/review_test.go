@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // C32: the first rejected sample of a delivery is kept in a pack of its own, unless it has not passed the gate privacy
@@ -30,7 +31,7 @@ func TestRejectedSamplesAreKeptC32(t *testing.T) {
 		definition.Gating = &loop.Gating{KeepBytes: c.room}
 		stage := New(Options{Lake: lake, Gates: []Gate{Blank{}, privateGate(c.private)}})
 
-		j := judgeAll(t, stage, lookupOf(definition, c.gates...), deliver(t, lake, unitOf(loop.Train, 0, 0, 8), members(t, 2, 5)))[0]
+		j := judgeAll(t, stage, lookupOf(definition, c.gates...), deliver(t, lake, unitOf(sample.Train, 0, 0, 8), members(t, 2, 5)))[0]
 		var kept []uint64
 		for _, r := range j.Rejected {
 			if r.Address.Key == "" && r.Digest.IsZero() {

@@ -4,13 +4,14 @@ import (
 	"sync"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // samplerCache caches the samplers of recent rounds, because creating one computes the acceptance rate of every
 // component. Only a round's quotas can change, and a sampler ignores them, so the round's identity suffices as the key.
 type samplerCache struct {
 	mu    sync.Mutex
-	byKey map[samplerKey]*loop.Sampler
+	byKey map[samplerKey]*space.Sampler
 }
 
 type samplerKey struct {
@@ -23,7 +24,7 @@ type samplerKey struct {
 // maxSamplers is far above the number of rounds that are open at a time.
 const maxSamplers = 64
 
-func (s *samplerCache) get(d *loop.Definition) (*loop.Sampler, error) {
+func (s *samplerCache) get(d *loop.Definition) (*space.Sampler, error) {
 	key := samplerKey{d.Campaign, d.Round.Number, d.Round.Seed, d.Round.SpaceVersion}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -31,12 +32,12 @@ func (s *samplerCache) get(d *loop.Definition) (*loop.Sampler, error) {
 	if sampler := s.byKey[key]; sampler != nil {
 		return sampler, nil
 	}
-	sampler, err := loop.NewSampler(&d.Space, &d.Round)
+	sampler, err := space.NewSampler(&d.Space, &d.Round)
 	if err != nil {
 		return nil, err
 	}
 	if s.byKey == nil || len(s.byKey) == maxSamplers {
-		s.byKey = map[samplerKey]*loop.Sampler{}
+		s.byKey = map[samplerKey]*space.Sampler{}
 	}
 
 	s.byKey[key] = sampler

@@ -39,7 +39,7 @@ type Options struct {
 	// Workers is how many samples are hashed and judged in this process at a time, over all calls; [Slotted] gates
 	// have their own limits. Default: GOMAXPROCS.
 	Workers int
-	// PackBytes closes a pack before it has loop.MaxUnit samples. Default 128 MiB; at most a sixteenth of Memory.
+	// PackBytes closes a pack before it has sample.MaxUnit samples. Default 128 MiB; at most a sixteenth of Memory.
 	PackBytes int64
 	// Memory bounds the bytes of the samples and decoded images that the stage holds, over all calls and whatever the
 	// size of a delivery. Each [Slotted] gate after the first may add an eighth. Default 2 GiB.

@@ -17,6 +17,8 @@ import (
 	"testing/synctest"
 
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 )
 
 // memoryLake is a lake in memory: gate may not import lake.
@@ -67,20 +69,20 @@ func (s *memoryLake) PutPack(ctx context.Context, epoch uint64, samples int64, w
 func world(t testing.TB) *loop.Definition {
 	t.Helper()
 	space := loop.Space{Name: "s", Version: 1, Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "day", Target: .75}}},
-		{Name: "distance", Kind: loop.Numeric, Levels: []loop.Level{{Name: "near", Target: .5, High: 1}, {Name: "far", Target: .5, Low: 1, High: 9}}},
+		{Name: "light", Kind: loopspace.Ordinal, Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "day", Target: .75}}},
+		{Name: "distance", Kind: loopspace.Numeric, Levels: []loop.Level{{Name: "near", Target: .5, High: 1}, {Name: "far", Target: .5, Low: 1, High: 9}}},
 	}}
 	if err := space.Validate(); err != nil {
 		t.Fatal(err)
 	}
 
-	half, quarter := loop.Marginal{1 << 31, 1 << 32}, loop.Marginal{1 << 30, 1 << 32}
+	half, quarter := loopspace.Marginal{1 << 31, 1 << 32}, loopspace.Marginal{1 << 30, 1 << 32}
 	return &loop.Definition{Campaign: "loop", Seed: 7, Generator: "shapes", Space: space, Round: loop.Round{
-		Campaign: "loop", Number: 3, Seed: 7, SpaceVersion: 1, Base: []loop.Marginal{half, half}, Target: []loop.Marginal{quarter, half},
-		Components: []loop.Component{
-			{Domain: loop.Train, Number: 0, Over: loop.OverBase, Share: 3 << 30, Quota: 2000},
-			{Domain: loop.Train, Number: 1, Over: loop.OverBase, Slice: loop.Slice{{Factor: 0, Level: 0}}, Share: 1 << 30, Quota: 1000},
-			{Domain: loop.Evaluation, Number: 0, Over: loop.OverTarget, Quota: 500, Source: loop.SourceTarget},
+		Campaign: "loop", Number: 3, Seed: 7, SpaceVersion: 1, Base: []loopspace.Marginal{half, half}, Target: []loopspace.Marginal{quarter, half},
+		Components: []loopspace.Component{
+			{Domain: sample.Train, Number: 0, Over: loopspace.OverBase, Share: 3 << 30, Quota: 2000},
+			{Domain: sample.Train, Number: 1, Over: loopspace.OverBase, Slice: loop.Slice{{Factor: 0, Level: 0}}, Share: 1 << 30, Quota: 1000},
+			{Domain: sample.Evaluation, Number: 0, Over: loopspace.OverTarget, Quota: 500, Source: loopspace.SourceTarget},
 		},
 	}}
 }
@@ -104,7 +106,7 @@ func deliver(t testing.TB, s *memoryLake, u loop.Unit, content func(index uint64
 	var bundle []byte
 	for i := range u.Count {
 		name := u.Name(i)
-		next, digest, err := loop.AppendSample(bundle, name.Key(), content(name.Index))
+		next, digest, err := sample.AppendSample(bundle, name.Key(), content(name.Index))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,7 +114,7 @@ func deliver(t testing.TB, s *memoryLake, u loop.Unit, content func(index uint64
 		bundle = next
 	}
 
-	s.staged["w1/"+u.ID()+"/"+loop.Bundle] = loop.AppendEnd(bundle)
+	s.staged["w1/"+u.ID()+"/"+loop.Bundle] = sample.AppendEnd(bundle)
 	return d
 }
 
@@ -128,7 +130,7 @@ func members(t testing.TB, blanks ...uint64) func(index uint64) []loop.Member {
 	}
 }
 
-func unitOf(domain loop.Domain, component int, first uint64, count int) loop.Unit {
+func unitOf(domain sample.Domain, component int, first uint64, count int) loop.Unit {
 	return loop.Unit{Campaign: "loop", Domain: domain, Round: 3, Component: component, First: first, Count: count}
 }
 
@@ -153,7 +155,7 @@ func judgeAll(t testing.TB, st *Stage, lookup Lookup, deliveries ...loop.Deliver
 func TestJudge(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
 	st := New(Options{Lake: s})
-	u := unitOf(loop.Train, 1, 100, 20)
+	u := unitOf(sample.Train, 1, 100, 20)
 	u.Attempt = 2
 	delivery := deliver(t, s, u, members(t, 103, 119))
 	j := judgeAll(t, st, lookupOf(d, both...), delivery)[0]
@@ -164,7 +166,7 @@ func TestJudge(t *testing.T) {
 		t.Fatalf("%d verdicts, %d samples, %d rejected, %d packs", len(j.Verdicts), len(j.Samples), len(j.Rejected), len(j.Packs))
 	}
 
-	sampler, err := loop.NewSampler(&d.Space, &d.Round)
+	sampler, err := loopspace.NewSampler(&d.Space, &d.Round)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +194,7 @@ func TestJudge(t *testing.T) {
 		}
 
 		got := j.Samples[next]
-		want := loop.SampleRow{Campaign: "loop", Name: name, Seed: loop.SampleSeed(7, name), Scenario: scenario,
+		want := loop.SampleRow{Campaign: "loop", Name: name, Seed: sample.SampleSeed(7, name), Scenario: scenario,
 			Weight: sampler.Weight(name.Domain, name.Component, scenario.Codes), Digest: delivery.Samples[i].Digest,
 			Address: got.Address, Worker: "w1", Generator: "shapes@1.2", Gates: "format@2,blank@2", Millis: 3, Scores: v.Scores}
 		if !reflect.DeepEqual(got, want) {
@@ -217,7 +219,7 @@ func readBack(t testing.TB, s *memoryLake, r loop.SampleRow) {
 	if r.Address.Offset+r.Address.Length > int64(len(pack)) {
 		t.Fatalf("%s lies at %+v of a pack of %d bytes", r.Name.Key(), r.Address, len(pack))
 	}
-	key, _, digest, err := loop.ReadSample(pack[r.Address.Offset:r.Address.Offset+r.Address.Length], loop.MaxSampleBytes)
+	key, _, digest, err := sample.ReadSample(pack[r.Address.Offset:r.Address.Offset+r.Address.Length], sample.MaxSampleBytes)
 	if err != nil || key != r.Name.Key() || digest != r.Digest {
 		t.Fatalf("at %+v lies %q with digest %v, want %s with %v (%v)", r.Address, key, digest, r.Name.Key(), r.Digest, err)
 	}
@@ -226,7 +228,7 @@ func readBack(t testing.TB, s *memoryLake, r loop.SampleRow) {
 // Bytes that came with a delivery are judged as staged ones are, and hashed again (C16).
 func TestBytesOfTheDelivery(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
-	u := unitOf(loop.Train, 1, 100, 20)
+	u := unitOf(sample.Train, 1, 100, 20)
 	delivery := deliver(t, s, u, members(t, 103))
 	staged := judgeAll(t, New(Options{Lake: s}), lookupOf(d, both...), delivery)[0]
 	for path, bundle := range s.staged {
@@ -261,15 +263,15 @@ func TestPacks(t *testing.T) {
 	st := New(Options{Lake: s})
 	lookup := lookupOf(d, "format")
 	deliveries := []loop.Delivery{
-		deliver(t, s, unitOf(loop.Train, 0, 0, 500), members(t)),
-		deliver(t, s, unitOf(loop.Evaluation, 0, 0, 30), members(t)),
-		deliver(t, s, unitOf(loop.Train, 1, 0, 500), members(t)),
-		deliver(t, s, unitOf(loop.Evaluation, 0, 30, 30), members(t)),
-		deliver(t, s, unitOf(loop.Train, 0, 500, 100), members(t)),
+		deliver(t, s, unitOf(sample.Train, 0, 0, 500), members(t)),
+		deliver(t, s, unitOf(sample.Evaluation, 0, 0, 30), members(t)),
+		deliver(t, s, unitOf(sample.Train, 1, 0, 500), members(t)),
+		deliver(t, s, unitOf(sample.Evaluation, 0, 30, 30), members(t)),
+		deliver(t, s, unitOf(sample.Train, 0, 500, 100), members(t)),
 	}
 	judged := judgeAll(t, st, lookup, deliveries...)
 	rows := map[string]int64{}
-	domains := map[string]loop.Domain{}
+	domains := map[string]sample.Domain{}
 	for i, j := range judged {
 		if j.Err != nil {
 			t.Fatal(j.Err)
@@ -314,7 +316,7 @@ func TestPacks(t *testing.T) {
 	// A pack also closes before it has too many bytes.
 	s = newMemoryLake()
 	length := deliveries[1].Samples[0].Length
-	one := deliver(t, s, unitOf(loop.Evaluation, 0, 0, 30), members(t))
+	one := deliver(t, s, unitOf(sample.Evaluation, 0, 0, 30), members(t))
 	j := judgeAll(t, New(Options{Lake: s, PackBytes: 10 * length}), lookup, one)[0]
 	if j.Err != nil || len(j.Packs) != 3 {
 		t.Errorf("%d packs of 10 samples each, %v", len(j.Packs), j.Err)
@@ -341,7 +343,7 @@ func TestLies(t *testing.T) {
 		}, "samples[4].digest"},
 		"wrong index": {func(d *loop.Delivery, b []byte) []byte { d.Samples[3].Index = 99; return b }, "samples[3].index"},
 		"another's bytes": {func(d *loop.Delivery, b []byte) []byte {
-			other, _, err := loop.AppendSample(nil, "r3-t0-i9-a0", members(t)(9))
+			other, _, err := sample.AppendSample(nil, "r3-t0-i9-a0", members(t)(9))
 			if err != nil || int64(len(other)) != d.Samples[9].Length {
 				t.Fatal("the picture has another size")
 			}
@@ -370,11 +372,11 @@ func TestLies(t *testing.T) {
 		"unit":      {func(d *loop.Delivery, b []byte) []byte { d.Unit.Count = 0; return b }, "unit.count"},
 	} {
 		s := newMemoryLake()
-		bad := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
+		bad := deliver(t, s, unitOf(sample.Train, 0, 0, 10), members(t))
 		path := "w1/" + bad.Unit.ID() + "/" + loop.Bundle
 		bundle := c.lie(&bad, s.staged[path])
 		s.staged["w1/"+bad.Unit.ID()+"/"+loop.Bundle] = bundle
-		good := deliver(t, s, unitOf(loop.Train, 1, 0, 10), members(t))
+		good := deliver(t, s, unitOf(sample.Train, 1, 0, 10), members(t))
 		judged := judgeAll(t, New(Options{Lake: s}), lookupOf(d, both...), bad, good)
 
 		var refusal *loop.Error
@@ -395,7 +397,7 @@ func TestLies(t *testing.T) {
 
 func TestStagingGoneC9(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
-	delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
+	delivery := deliver(t, s, unitOf(sample.Train, 0, 0, 10), members(t))
 	clear(s.staged)
 	j := judgeAll(t, New(Options{Lake: s}), lookupOf(d, both...), delivery)[0]
 	if !errors.Is(j.Err, loop.ErrStagingGone) {
@@ -438,7 +440,7 @@ func TestGateFailures(t *testing.T) {
 		},
 	} {
 		s := newMemoryLake()
-		delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
+		delivery := deliver(t, s, unitOf(sample.Train, 0, 0, 10), members(t))
 		st := New(Options{Lake: s, Gates: append(BuiltIn(), odd{"odd", misbehave})})
 		j := judgeAll(t, st, lookupOf(d, "format", "odd"), delivery)[0]
 		if refusal := (*loop.Error)(nil); j.Err == nil || errors.As(j.Err, &refusal) || errors.Is(j.Err, loop.ErrStagingGone) {
@@ -465,7 +467,7 @@ func TestGateOrderAndReasons(t *testing.T) {
 	st := New(Options{Lake: s, Gates: append(BuiltIn(), odd{"odd", func(*Sample) (bool, string, []loop.Score, error) {
 		return false, "x" + long, []loop.Score{{Name: "s", Value: 1}}, nil
 	}}, odd{"mute", func(*Sample) (bool, string, []loop.Score, error) { return false, "", nil, nil }})})
-	delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t, 6))
+	delivery := deliver(t, s, unitOf(sample.Train, 0, 0, 10), members(t, 6))
 	for _, c := range []struct {
 		gates []string
 		gate  string
@@ -500,9 +502,9 @@ func TestGateOrderAndReasons(t *testing.T) {
 func TestFullDisk(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
 	deliveries := []loop.Delivery{
-		deliver(t, s, unitOf(loop.Train, 0, 0, 512), members(t)),
-		deliver(t, s, unitOf(loop.Train, 0, 512, 300), members(t)),
-		deliver(t, s, unitOf(loop.Train, 1, 0, 300), members(t)),
+		deliver(t, s, unitOf(sample.Train, 0, 0, 512), members(t)),
+		deliver(t, s, unitOf(sample.Train, 0, 512, 300), members(t)),
+		deliver(t, s, unitOf(sample.Train, 1, 0, 300), members(t)),
 	}
 
 	s.full = 1
@@ -528,7 +530,7 @@ func TestFullDisk(t *testing.T) {
 // Of a delivery in two packs of which the second fails, nothing counts.
 func TestHalfPackedDelivery(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
-	delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 30), members(t))
+	delivery := deliver(t, s, unitOf(sample.Train, 0, 0, 30), members(t))
 	s.full = 1
 	j := judgeAll(t, New(Options{Lake: s, PackBytes: 10 * delivery.Samples[0].Length}), lookupOf(d, "format"), delivery)[0]
 	if !errors.Is(j.Err, errFull) || j.Samples != nil || j.Packs != nil || s.puts != 2 {
@@ -539,7 +541,7 @@ func TestHalfPackedDelivery(t *testing.T) {
 func TestLookups(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
 	st := New(Options{Lake: s})
-	delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
+	delivery := deliver(t, s, unitOf(sample.Train, 0, 0, 10), members(t))
 	u := delivery.Unit
 	u.Round = 4
 	unknown := deliver(t, s, u, members(t))
@@ -572,7 +574,7 @@ func TestLookups(t *testing.T) {
 // When the caller's context ends, no answer is given on any delivery.
 func TestJudgeEnds(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
-	delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), members(t))
+	delivery := deliver(t, s, unitOf(sample.Train, 0, 0, 10), members(t))
 	ctx, cancel := context.WithCancel(context.Background())
 	st := New(Options{Lake: s, Workers: 1, Gates: []Gate{odd{"odd", func(*Sample) (bool, string, []loop.Score, error) {
 		cancel()
@@ -599,7 +601,7 @@ func TestConcurrentJudging(t *testing.T) {
 	st := New(Options{Lake: s, Workers: 3, Gates: append(BuiltIn(), counting{&mu, &running, &most})})
 	var calls sync.WaitGroup
 	for i := range 6 {
-		delivery := deliver(t, s, unitOf(loop.Train, i%2, uint64(i)*50, 50), members(t, uint64(i)*50+1))
+		delivery := deliver(t, s, unitOf(sample.Train, i%2, uint64(i)*50, 50), members(t, uint64(i)*50+1))
 		calls.Go(func() {
 			judged, err := st.Judge(context.Background(), lookupOf(d, "format", "blank", "counting"), 1, []loop.Delivery{delivery})
 			if err != nil || judged[0].Err != nil || len(judged[0].Samples) != 49 {
@@ -621,7 +623,7 @@ func TestLargePictures(t *testing.T) {
 		gate := waiting{entered: make(chan bool, 10), proceed: make(chan bool)}
 		st := New(Options{Lake: s, Workers: 16, Gates: []Gate{gate}})
 		huge := hollow(t, 4096, 8192)
-		delivery := deliver(t, s, unitOf(loop.Train, 0, 0, 10), func(index uint64) []loop.Member {
+		delivery := deliver(t, s, unitOf(sample.Train, 0, 0, 10), func(index uint64) []loop.Member {
 			return []loop.Member{{Ext: "image.png", Bytes: huge}, {Ext: "label.json", Bytes: fmt.Appendf(nil, "%d", index)}}
 		})
 		judged := make(chan []loop.Judged, 1)
@@ -668,7 +670,7 @@ func (c counting) Judge(context.Context, *Sample) (bool, string, []loop.Score, e
 func TestImport(t *testing.T) {
 	s := newMemoryLake()
 	st := New(Options{Lake: s})
-	u := unitOf(loop.Evaluation, 0, 100, 7)
+	u := unitOf(sample.Evaluation, 0, 100, 7)
 	staged := func() loop.Delivery {
 		d := deliver(t, s, u, members(t, 103))
 		key := "w1/" + u.ID() + "/" + loop.Bundle

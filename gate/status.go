@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Parameters returns the declared parameters of the stage's gates, by gate name.
@@ -167,7 +168,7 @@ func drawnLevels(f *loop.Factor) (names []string) {
 		}
 	}
 	if f.When != nil { // a conditional factor is absent from some samples
-		names = append(names, loop.AbsentName)
+		names = append(names, space.AbsentName)
 	}
 	return names
 }

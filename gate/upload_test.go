@@ -8,12 +8,13 @@ import (
 	"testing/iotest"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A worker can replace a direct upload at any time. Neither Judge nor Repack then packs anything, and the result is
 // "again", not a refusal or a rejection.
 func TestOverwrittenUploadC19(t *testing.T) {
-	u := unitOf(loop.Train, 0, 0, 6)
+	u := unitOf(sample.Train, 0, 0, 6)
 	key := "w1/" + u.ID() + "/" + loop.Bundle
 	for name, change := range map[string]func(s *memoryLake){
 		"lost":      func(s *memoryLake) { delete(s.staged, key) },
@@ -69,7 +70,7 @@ func TestUnreadableUpload(t *testing.T) {
 	for _, atOpen := range []bool{true, false} {
 		for _, direct := range []bool{true, false} {
 			s := newMemoryLake()
-			d := deliver(t, s, unitOf(loop.Train, 0, 0, 3), members(t))
+			d := deliver(t, s, unitOf(sample.Train, 0, 0, 3), members(t))
 			d.Direct = direct
 			j := judgeAll(t, New(Options{Lake: brokenStore{s, atOpen}}), lookupOf(world(t), both...), d)[0]
 			if j.Err == nil || errors.Is(j.Err, loop.ErrStagingGone) != direct {

@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -269,7 +270,7 @@ func TestBadGenerators(t *testing.T) {
 			return e(0, []loop.Member{{Ext: "../../x", Bytes: []byte("x")}})
 		}, "is not an extension"},
 		"only oversize samples": {func(_ context.Context, w Work, e emit) error {
-			oversize := []loop.Member{{Ext: "txt", Bytes: make([]byte, loop.MaxSampleBytes+1)}}
+			oversize := []loop.Member{{Ext: "txt", Bytes: make([]byte, loopsample.MaxSampleBytes+1)}}
 			return errors.Join(e(0, oversize), e(1, oversize), e(2, oversize))
 		}, "the limit is 64 MiB"},
 		"hangs, and obeys":       {func(ctx context.Context, _ Work, _ emit) error { <-ctx.Done(); return nil }, "took more than 1s"},

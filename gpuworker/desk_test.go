@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/tests/await"
 )
 
@@ -72,14 +74,14 @@ func newDesk(units ...loop.Unit) *desk {
 
 // shapes is a definition with one factor of two levels.
 func shapes() loop.Definition {
-	even := loop.Marginal{1 << 31, 1 << 32}
+	even := space.Marginal{1 << 31, 1 << 32}
 	return loop.Definition{
 		Campaign: "c", Seed: 42, Generator: "echo",
-		Space: loop.Space{Name: "s", Version: 1, Factors: []loop.Factor{{Name: "light", Kind: loop.Categorical,
+		Space: loop.Space{Name: "s", Version: 1, Factors: []loop.Factor{{Name: "light", Kind: space.Categorical,
 			Levels: []loop.Level{{Name: "low", Target: 0.5}, {Name: "high", Target: 0.5}}}}},
 		Round: loop.Round{Campaign: "c", Number: 1, Seed: 42, SpaceVersion: 1, PolicyVersion: 1, Strategy: "uniform",
-			Base: []loop.Marginal{even}, Target: []loop.Marginal{even},
-			Components: []loop.Component{{Domain: loop.Train, Over: loop.OverBase, Share: 1 << 32, Quota: 10_000}}},
+			Base: []space.Marginal{even}, Target: []space.Marginal{even},
+			Components: []space.Component{{Domain: sample.Train, Over: space.OverBase, Share: 1 << 32, Quota: 10_000}}},
 	}
 }
 
@@ -314,7 +316,7 @@ func (d *desk) one(v loop.Delivery, staged func()) (loop.Standing, error) {
 			continue
 		}
 
-		key, members, digest, err := loop.ReadSample(bundle[s.Offset:s.Offset+s.Length], loop.MaxSampleBytes)
+		key, members, digest, err := sample.ReadSample(bundle[s.Offset:s.Offset+s.Length], sample.MaxSampleBytes)
 		if err != nil {
 			return st, err
 		}
@@ -362,7 +364,7 @@ func (d *desk) Fail(_ context.Context, session string, u loop.Unit, problem stri
 // content is what echo makes of a sample: so the desk sees that scenario and
 // seed came out right at the other end (C5, I4).
 func (d *desk) content(name loop.Name) string {
-	sampler, err := loop.NewSampler(&d.definition.Space, &d.definition.Round)
+	sampler, err := space.NewSampler(&d.definition.Space, &d.definition.Round)
 	if err != nil {
 		panic(err)
 	}
@@ -370,7 +372,7 @@ func (d *desk) content(name loop.Name) string {
 	if err != nil {
 		panic(err)
 	}
-	return line(&d.definition.Space, scenario, loop.SampleSeed(d.definition.Seed, name))
+	return line(&d.definition.Space, scenario, sample.SampleSeed(d.definition.Seed, name))
 }
 
 func line(s *loop.Space, scenario loop.Scenario, seed uint64) string {

@@ -17,7 +17,7 @@
 // flow control is credit-based: the worker sends one credit for each unit that it can accept. It prefetches
 // only shortly before a unit finishes, since another worker might begin the next one sooner. The hub streams
 // leases, never more than the credits allow, and sends each round's definition before its first lease. The
-// worker expands a unit locally ([loop.Sampler], [loop.SampleSeed]), runs a [Generator], writes the bundle and
+// worker expands a unit locally ([hone/loop/space.Sampler], [hone/loop/sample.SampleSeed]), runs a [Generator], writes the bundle and
 // its description to the spool directory, stages the bundle and delivers one row per sample. A bundle within
 // the hub's size limit is sent inline instead of staged. Everything after generation overlaps with the next
 // unit, which an [Ahead] generator already has by then. Units that finish together may be delivered and

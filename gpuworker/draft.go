@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // maxReorderBytes limits the memory of a unit's samples that were emitted out of order. Further ones wait on disk.
@@ -118,7 +119,7 @@ func (d *draft) add(index uint64, members []loop.Member, failure string) (err er
 	sample := pendingSample{failure: failure}
 	if failure == "" {
 		name := d.unit.Name(int(index - d.unit.First))
-		sample.bytes, sample.digest, err = loop.AppendSample(nil, name.Key(), members)
+		sample.bytes, sample.digest, err = loopsample.AppendSample(nil, name.Key(), members)
 		if err != nil {
 			return fmt.Errorf("sample %s: %w", name.Key(), err)
 		}
@@ -218,7 +219,7 @@ func (d *draft) finish() (rows []loop.Staged, size int64, err error) {
 		return nil, 0, d.err
 	}
 
-	end := loop.AppendEnd(nil)
+	end := loopsample.AppendEnd(nil)
 	_, err = d.file.Write(end)
 	if f, ok := d.file.(*os.File); ok && err == nil {
 		err = f.Sync()

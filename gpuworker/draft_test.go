@@ -53,7 +53,7 @@ type oversized struct {
 }
 
 func (g oversized) Make(_ context.Context, w Work, emit func(uint64, []loop.Member) error) error {
-	large := make([]byte, loop.MaxSampleBytes)
+	large := make([]byte, sample.MaxSampleBytes)
 	for _, s := range w.Samples {
 		g.calls.Add(1)
 		content := large

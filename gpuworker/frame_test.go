@@ -8,11 +8,12 @@ import (
 
 	"hone/gpuworker/wire"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // everyFrame is one frame of each kind.
 func everyFrame() []wire.Frame {
-	u := loop.Unit{Campaign: "night-shift.v2", Domain: loop.Evaluation, Round: 3, Component: 7, Attempt: 2, First: 1<<32 - 600, Count: 50}
+	u := loop.Unit{Campaign: "night-shift.v2", Domain: sample.Evaluation, Round: 3, Component: 7, Attempt: 2, First: 1<<32 - 600, Count: 50}
 	a := func(problem string) []wire.UnitStatus { return []wire.UnitStatus{{Unit: u.ID(), Problem: problem}} }
 	yes := new(struct{})
 	return []wire.Frame{
@@ -92,7 +93,7 @@ func FuzzFrame(f *testing.F) {
 		}
 
 		if got.Hello != nil {
-			if w, err := got.Hello.Parse(); err == nil && (!loop.ValidName(w.Name) || w.Slots < 1 || len(w.Generators) == 0) {
+			if w, err := got.Hello.Parse(); err == nil && (!sample.ValidName(w.Name) || w.Slots < 1 || len(w.Generators) == 0) {
 				t.Fatalf("accepted %+v", w)
 			}
 		}

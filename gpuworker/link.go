@@ -16,6 +16,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -64,7 +65,7 @@ type link struct {
 type expander struct {
 	definition loop.Definition
 	once       sync.Once
-	sampler    *loop.Sampler
+	sampler    *space.Sampler
 	err        error
 	// health tracks the round's recent sample failures on this worker.
 	health generatorHealth
@@ -76,7 +77,7 @@ type expander struct {
 
 // work expands a unit into its samples. The first call builds the round's sampler.
 func (e *expander) work(u loop.Unit) (Work, error) {
-	e.once.Do(func() { e.sampler, e.err = loop.NewSampler(&e.definition.Space, &e.definition.Round) })
+	e.once.Do(func() { e.sampler, e.err = space.NewSampler(&e.definition.Space, &e.definition.Round) })
 	if e.err != nil {
 		return Work{}, fmt.Errorf("round %d of %s: %w", u.Round, u.Campaign, e.err)
 	}
@@ -107,7 +108,7 @@ func (e *expander) work(u loop.Unit) (Work, error) {
 		if err != nil {
 			return Work{}, fmt.Errorf("sample %s: %w", name.Key(), err)
 		}
-		w.Samples[i] = Sample{Name: name, Scenario: scenario, Seed: loop.SampleSeed(e.definition.Seed, name)}
+		w.Samples[i] = Sample{Name: name, Scenario: scenario, Seed: sample.SampleSeed(e.definition.Seed, name)}
 	}
 	return w, nil
 }
@@ -318,7 +319,7 @@ func (l *link) handleDefinition(d *wire.Definition) error {
 func (l *link) handleLeases(leases []wire.Lease) error {
 	a := l.agent
 	for _, item := range leases {
-		u, err := loop.ParseUnit(item.Unit)
+		u, err := sample.ParseUnit(item.Unit)
 		if err != nil {
 			return fmt.Errorf("lease: %w", err)
 		}
@@ -401,7 +402,7 @@ func (a *Agent) accept(t task) error {
 // handleReplies routes responses to the goroutines that deliver their units.
 func (l *link) handleReplies(responses []wire.UnitStatus, kind replyKind) error {
 	for _, item := range responses {
-		u, err := loop.ParseUnit(item.Unit)
+		u, err := sample.ParseUnit(item.Unit)
 		if err != nil {
 			return err
 		}

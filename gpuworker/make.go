@@ -317,7 +317,7 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 		return d.fail(index, err, generatorWorks)
 	}
 	emit := func(index uint64, members []loop.Member) error {
-		if size := sample.StoredSize(members); size > loop.MaxSampleBytes {
+		if size := sample.StoredSize(members); size > sample.MaxSampleBytes {
 			return work.onFail(index, sample.TooLargeError(int64(size)))
 		}
 		timer.renew()

@@ -12,6 +12,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // maxJudging limits how many of a worker's units are being judged. Beyond it the hub applies backpressure by
@@ -417,7 +418,7 @@ func (s *session) removeLease(u loop.Unit) bool {
 
 // handleRateLimited handles a report that a unit's generator is rate limited.
 func (s *session) handleRateLimited(status *wire.UnitStatus) error {
-	u, err := loop.ParseUnit(status.Unit)
+	u, err := sample.ParseUnit(status.Unit)
 	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && err == nil {
 		keeper.RateLimited(s.id, u, wire.Clip(status.Problem))
 	}
@@ -427,7 +428,7 @@ func (s *session) handleRateLimited(status *wire.UnitStatus) error {
 // handleFailed handles a unit that a worker gives up: it has failed or, without a problem, is merely returned. A worker
 // may give up only its own units.
 func (s *session) handleFailed(status *wire.UnitStatus) error {
-	u, err := loop.ParseUnit(status.Unit)
+	u, err := sample.ParseUnit(status.Unit)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // renderer waits a minute in a queue for every call, and then takes 10 s for a final sample and 1 s for any other.
@@ -39,7 +40,7 @@ func TestUnitWithMixedSettingsIsMadeInParts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := Work{Space: &loop.Space{}, Settings: loop.Settings{"fidelity": "draft", "size": "96"}}
 		for i := range 5 {
-			w.Samples = append(w.Samples, Sample{Name: loop.Name{Domain: loop.Train, Index: uint64(i)}, Scenario: loop.Scenario{Codes: []loop.Code{loop.Code(i % 2)}}})
+			w.Samples = append(w.Samples, Sample{Name: loop.Name{Domain: sample.Train, Index: uint64(i)}, Scenario: loop.Scenario{Codes: []loop.Code{loop.Code(i % 2)}}})
 		}
 
 		rules := loop.SettingsRules{{Slice: loop.Slice{{Level: 1}}, Settings: loop.Settings{"fidelity": "final"}}, {Split: "evaluation", Settings: loop.Settings{"size": "384"}}}

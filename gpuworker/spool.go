@@ -16,6 +16,7 @@ import (
 	"hone/internal/filelock"
 	"hone/internal/fsync"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // spool is a worker's spool directory:
@@ -160,7 +161,7 @@ func (s *spool) load(worker string, log *slog.Logger) ([]*spooledUnit, error) {
 // readSpooled reads a finished unit's description from its directory, and checks it against the directory's name and
 // the bundle's size.
 func readSpooled(dir, worker string) (*spooledUnit, error) {
-	u, err := loop.ParseUnit(filepath.Base(dir))
+	u, err := sample.ParseUnit(filepath.Base(dir))
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 func openTestSpool(t *testing.T, dir string) *spool {
@@ -139,7 +140,7 @@ func TestDamagedUnitsAreDropped(t *testing.T) {
 // Samples may be emitted in any order, from many goroutines: the bundle is the
 // same, in order, and a tar that anyone can read.
 func TestBundleDoesNotDependOnTheOrder(t *testing.T) {
-	u := loop.Unit{Campaign: "c", Round: 2, Domain: loop.Probe, Component: 3, Attempt: 1, First: 700, Count: 40}
+	u := loop.Unit{Campaign: "c", Round: 2, Domain: sample.Probe, Component: 3, Attempt: 1, First: 700, Count: 40}
 	members := func(index uint64) []loop.Member {
 		return []loop.Member{{Ext: "label.json", Bytes: []byte{byte(index)}}, {Ext: "image.bin", Bytes: bytes.Repeat([]byte{7}, int(index))}}
 	}
@@ -182,7 +183,7 @@ func TestBundleDoesNotDependOnTheOrder(t *testing.T) {
 	}
 
 	for i, row := range rows {
-		key, got, digest, err := loop.ReadSample(first[row.Offset:row.Offset+row.Length], loop.MaxSampleBytes)
+		key, got, digest, err := sample.ReadSample(first[row.Offset:row.Offset+row.Length], sample.MaxSampleBytes)
 		if err != nil || key != u.Name(i).Key() || digest != row.Digest || len(got) != 2 {
 			t.Fatalf("sample %d: %s %v %v", i, key, digest, err)
 		}

@@ -7,6 +7,7 @@ import (
 	"hone/gpuworker/wire"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Uploads is the hub's interface for bundles that workers upload directly into the lake (C19).
@@ -28,7 +29,7 @@ func (s *session) handleUpload(request *wire.Upload) error {
 		return invalid.Errorf("upload", "this server did not offer direct uploads")
 	}
 
-	u, err := loop.ParseUnit(request.Unit)
+	u, err := sample.ParseUnit(request.Unit)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"hone/dataio/outcomes"
 	"hone/internal/humanize"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // This file handles a row's answer: its label (the true class) and its prediction (the model's class). A row that has
@@ -142,9 +143,9 @@ func (b *builder) pendingWarning() string {
 // "" if the level is unknown. It returns nil if the space has no such classes.
 func labelLevel(space *loop.Space) func([]loop.Code) string {
 	for f := range space.Factors {
-		if strings.EqualFold(space.Factors[f].Name, labelColumn) && space.Factors[f].Kind != loop.Numeric {
+		if strings.EqualFold(space.Factors[f].Name, labelColumn) && space.Factors[f].Kind != loopspace.Numeric {
 			return func(codes []loop.Code) string {
-				if codes[f] == loop.Unknown {
+				if codes[f] == loopspace.Unknown {
 					return ""
 				}
 				return space.Text(f, codes[f])

@@ -14,6 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file decodes Arrow tables into a builder. A row has row fields (the built-in columns, such as example and
@@ -220,7 +221,7 @@ func bindSchema(schema *arrow.Schema, b *builder) []column {
 func (c *column) typeMismatch(kind arrow.DataType, b *builder) (allowed string) {
 	var fits bool
 	switch {
-	case c.kind == factorKind && b.space.Factors[c.index].Kind == loop.Numeric:
+	case c.kind == factorKind && b.space.Factors[c.index].Kind == space.Numeric:
 		fits = isText(kind) || isNumber(kind)
 		allowed = "numbers, or text with levels' names"
 	case c.kind == factorKind, c.kind == fieldKind && b.isClass(c.index):

@@ -11,6 +11,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // cellBytes is what the CSV reader allocates for a cell, which may be a single comma.
@@ -132,7 +133,7 @@ func (b *builder) setCSVCell(c *column, text string) {
 func (b *builder) setCSVLevel(f int, text string, number float64, isNumber bool) {
 	_, isLevelName := b.levels[f][text]
 	boolean, isBool := parseBool(text)
-	factorIsNumeric := b.space.Factors[f].Kind == loop.Numeric
+	factorIsNumeric := b.space.Factors[f].Kind == space.Numeric
 
 	// A level's name takes precedence over any other reading of the text.
 	if !isLevelName {

@@ -18,20 +18,23 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // testSpace has one factor of each kind and a chain of conditions.
 func testSpace() *loop.Space {
 	return &loop.Space{Name: "test", Version: 1, Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Categorical, Levels: []loop.Level{{Name: "low", Target: .5}, {Name: "high", Target: .5}}},
-		{Name: "pose", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "left", Target: .5}, {Name: "right", Target: .5}}},
-		{Name: "size", Kind: loop.Numeric, Levels: []loop.Level{
+		{Name: "light", Kind: space.Categorical, Levels: []loop.Level{{Name: "low", Target: .5}, {Name: "high", Target: .5}}},
+		{Name: "pose", Kind: space.Ordinal, Levels: []loop.Level{{Name: "left", Target: .5}, {Name: "right", Target: .5}}},
+		{Name: "size", Kind: space.Numeric, Levels: []loop.Level{
 			{Name: "small", Low: 0, High: 10, Target: .5}, {Name: "large", Low: 10, High: 20, Target: .5}}},
-		{Name: "glove", Kind: loop.Categorical, Levels: []loop.Level{{Name: "yes", Target: .5}, {Name: "no", Target: .5}}},
-		{Name: "glove_colour", Kind: loop.Categorical, Levels: []loop.Level{{Name: "red", Target: .5}, {Name: "blue", Target: .5}},
-			When: &loop.LevelSet{Factor: 3, Levels: []int{0}}},
-		{Name: "glove_tint", Kind: loop.Categorical, Levels: []loop.Level{{Name: "pale", Target: .5}, {Name: "dark", Target: .5}},
-			When: &loop.LevelSet{Factor: 4, Levels: []int{0}}},
+		{Name: "glove", Kind: space.Categorical, Levels: []loop.Level{{Name: "yes", Target: .5}, {Name: "no", Target: .5}}},
+		{Name: "glove_colour", Kind: space.Categorical, Levels: []loop.Level{{Name: "red", Target: .5}, {Name: "blue", Target: .5}},
+			When: &space.LevelSet{Factor: 3, Levels: []int{0}}},
+		{Name: "glove_tint", Kind: space.Categorical, Levels: []loop.Level{{Name: "pale", Target: .5}, {Name: "dark", Target: .5}},
+			When: &space.LevelSet{Factor: 4, Levels: []int{0}}},
 	}}
 }
 
@@ -39,8 +42,8 @@ func testSpace() *loop.Space {
 var sampleDigest = loop.Digest{1, 2, 3}
 
 var known = map[loop.Digest]loop.Resolved{sampleDigest: {SpaceVersion: 1,
-	Scenario: loop.Scenario{Codes: []loop.Code{0, 1, 1, 1, loop.Absent, loop.Absent}, Fractions: []uint32{0, 0, 1 << 31, 0, 0, 0}},
-	Domain:   loop.Evaluation, Source: loop.SourceProbe, Weight: .75,
+	Scenario: loop.Scenario{Codes: []loop.Code{0, 1, 1, 1, space.Absent, space.Absent}, Fractions: []uint32{0, 0, 1 << 31, 0, 0, 0}},
+	Domain:   sample.Evaluation, Source: space.SourceProbe, Weight: .75,
 }}
 
 // world is the spaces, samples, parts and log that an Ingest sees: a log that
@@ -74,9 +77,9 @@ type entry struct {
 const importedSet = "photos@1"
 
 var imported = map[string]loop.Resolved{"img/1": {SpaceVersion: 1,
-	Scenario: loop.Scenario{Codes: []loop.Code{0, loop.Unknown, 1, loop.Unknown, loop.Unknown, loop.Unknown}, Fractions: make([]uint32, 6)},
+	Scenario: loop.Scenario{Codes: []loop.Code{0, space.Unknown, 1, space.Unknown, space.Unknown, space.Unknown}, Fractions: make([]uint32, 6)},
 	Values:   []float64{math.NaN(), math.NaN(), 12.1, math.NaN(), math.NaN(), math.NaN()},
-	Domain:   loop.Evaluation, Source: loop.SourceTarget, Digest: loop.Digest{7, 7}, Example: "img/1", Origin: loop.Real,
+	Domain:   sample.Evaluation, Source: space.SourceTarget, Digest: loop.Digest{7, 7}, Example: "img/1", Origin: evidence.Real,
 }}
 
 func newWorld() *world {

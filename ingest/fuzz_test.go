@@ -13,6 +13,8 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/compress"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // checkDecoded is what must hold of any decoder on any bytes: it ends with
@@ -34,7 +36,7 @@ func checkDecoded(t *testing.T, b *builder, wrong *validationErrors, err error) 
 
 	for i, o := range b.outcomes {
 		if o.Example == "" || o.Group == "" || len(o.Scenario) != len(b.factorNames) || len(o.Values) != len(b.factorNames) ||
-			o.Origin != loop.Real && o.Origin != loop.Synthetic && o.Origin != "" || o.Loss > loop.MaxLoss*loop.MicroUnits || o.Loss < -loop.MaxLoss*loop.MicroUnits ||
+			o.Origin != evidence.Real && o.Origin != evidence.Synthetic && o.Origin != "" || o.Loss > loop.MaxLoss*evidence.MicroUnits || o.Loss < -loop.MaxLoss*evidence.MicroUnits ||
 			len(o.URI) > loop.MaxURI || strings.ContainsAny(o.URI, "\n\r\x00\x7f") || !utf8.ValidString(o.URI) ||
 			!utf8.ValidString(o.Example) || !utf8.ValidString(o.Group) || b.line(i) < 1 {
 			t.Fatalf("outcome %d is %+v", i, o)
@@ -42,12 +44,12 @@ func checkDecoded(t *testing.T, b *builder, wrong *validationErrors, err error) 
 
 		for f, code := range o.Scenario {
 			factor := &b.space.Factors[f]
-			if code.IsLevel() && int(code) >= len(factor.Levels) || code == loop.Absent && factor.When == nil && o.Sample.IsZero() {
+			if code.IsLevel() && int(code) >= len(factor.Levels) || code == space.Absent && factor.When == nil && o.Sample.IsZero() {
 				t.Fatalf("outcome %d has code %d of factor %d", i, code, f)
 			}
 			v := o.Values[f]
 			binned := slices.IndexFunc(factor.Levels, func(l loop.Level) bool { return l.Low <= v && v < l.High })
-			if v == v && (binned >= 0 && code != loop.Code(binned) || binned < 0 && code != loop.Unknown) {
+			if v == v && (binned >= 0 && code != loop.Code(binned) || binned < 0 && code != space.Unknown) {
 				t.Fatalf("outcome %d has value %v in level %d", i, v, code)
 			}
 		}

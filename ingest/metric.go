@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/aggregate"
+	loopspace "hone/loop/space"
 	"hone/loop/statistics"
 )
 
@@ -19,7 +20,7 @@ import (
 
 // taskOf finds the task that a post names. A post need not name the only task of a space. Where
 // the space declares no task, posts may name any, and taskOf returns nil.
-func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
+func taskOf(space *loop.Space, name string) (*loopspace.Task, *api.Problem) {
 	switch {
 	case len(space.Tasks) == 0:
 		return nil, nil
@@ -31,7 +32,7 @@ func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
 		return task, nil
 	}
 
-	names := lists.Map(space.Tasks, func(t loop.Task) string { return t.Name })
+	names := lists.Map(space.Tasks, func(t loopspace.Task) string { return t.Name })
 	errs := &validationErrors{limit: 1}
 	if name == "" {
 		errs.add("query.task", nil, "missing: space %q has several tasks (%s)", space.Name, humanize.List(names))
@@ -46,7 +47,7 @@ func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
 type metricSet struct {
 	task string
 	// all are the metrics of the space's tasks; all[start:end] are those of the post's task.
-	all        []loop.Metric
+	all        []loopspace.Metric
 	start, end int
 	// indexOf maps the name of each metric of the post's task to its index in all. otherTasks maps the name of every
 	// other metric to its task.
@@ -56,14 +57,14 @@ type metricSet struct {
 	// thresholded lists the task's metrics with a failure threshold, which determine correctness.
 	thresholded []string
 	// criterion is the measure by which the task's models are compared (verdict in the task's YAML), or nil.
-	criterion *loop.Criterion
+	criterion *loopspace.Criterion
 	// unset is all NaN. All rows without a metric share it.
 	unset []float64
 	// slab is the unused rest of an array from which the rows' metrics are cut, to save an allocation per row.
 	slab []float64
 }
 
-func newMetricSet(space *loop.Space, task *loop.Task) metricSet {
+func newMetricSet(space *loop.Space, task *loopspace.Task) metricSet {
 	s := metricSet{all: space.Metrics(), indexOf: map[string]int{}, otherTasks: map[string]string{}}
 	if task == nil {
 		return s
@@ -207,7 +208,7 @@ func (s *metricSet) explainCorrect(failing int, metrics []float64) string {
 	if failing >= 0 {
 		m := &s.all[failing]
 		side := "below"
-		if m.Better == loop.Lower {
+		if m.Better == loopspace.Lower {
 			side = "above"
 		}
 		return fmt.Sprintf("%s=%v fails, being %s %v", m.Name, metrics[failing], side, *m.Fail)

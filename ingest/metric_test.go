@@ -12,16 +12,17 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // taskSpace is the test space with two tasks, of which one has a threshold either
 // way and a metric that only reports.
 func taskSpace() *loop.Space {
 	s, half, five, tenth := testSpace(), .5, 5., .1
-	s.Tasks = []loop.Task{
-		{Name: "segment", Metrics: []loop.Metric{{Name: "dice", Better: loop.Higher, Fail: &tenth}}},
-		{Name: "detect", Metrics: []loop.Metric{
-			{Name: "iou", Better: loop.Higher, Fail: &half}, {Name: "error_mm", Unit: "mm", Better: loop.Lower, Fail: &five}, {Name: "millis", Better: loop.Lower}}},
+	s.Tasks = []loopspace.Task{
+		{Name: "segment", Metrics: []loopspace.Metric{{Name: "dice", Better: loopspace.Higher, Fail: &tenth}}},
+		{Name: "detect", Metrics: []loopspace.Metric{
+			{Name: "iou", Better: loopspace.Higher, Fail: &half}, {Name: "error_mm", Unit: "mm", Better: loopspace.Lower, Fail: &five}, {Name: "millis", Better: loopspace.Lower}}},
 	}
 	return s
 }
@@ -190,15 +191,15 @@ func TestRefusedMetrics(t *testing.T) {
 	}
 }
 
-// TestCorrectProperty: for any metrics and thresholds, correct agrees with loop.Metric.Fails, and a row that
+// TestCorrectProperty: for any metrics and thresholds, correct agrees with space.Metric.Fails, and a row that
 // contradicts it is rejected.
 func TestCorrectProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		space := testSpace()
-		task := loop.Task{Name: "t"}
+		task := loopspace.Task{Name: "t"}
 		row, want, judged := `{"example":"e"`, true, false
 		for i := range rapid.IntRange(1, 5).Draw(t, "metrics") {
-			m := loop.Metric{Name: fmt.Sprint("m", i), Better: rapid.SampledFrom([]loop.Direction{loop.Higher, loop.Lower}).Draw(t, "better")}
+			m := loopspace.Metric{Name: fmt.Sprint("m", i), Better: rapid.SampledFrom([]loopspace.Direction{loopspace.Higher, loopspace.Lower}).Draw(t, "better")}
 			if rapid.Bool().Draw(t, "threshold") {
 				m.Fail = new(float64(rapid.IntRange(-2, 2).Draw(t, "fail")))
 			}
@@ -212,7 +213,7 @@ func TestCorrectProperty(t *testing.T) {
 			task.Metrics = append(task.Metrics, m)
 		}
 
-		space.Tasks = []loop.Task{task}
+		space.Tasks = []loopspace.Task{task}
 		given := rapid.SampledFrom([]string{"", `,"correct":true`, `,"correct":false`}).Draw(t, "correct")
 		wrong := &validationErrors{limit: 20}
 		b := newBuilder(space, &space.Tasks[0], wrong, 10)
@@ -235,12 +236,12 @@ func TestCorrectProperty(t *testing.T) {
 // modulo the range.
 func TestCircular(t *testing.T) {
 	space := testSpace()
-	space.Factors[2] = loop.Factor{Name: "size", Kind: loop.Numeric, Scale: loop.Circular, Levels: []loop.Level{
+	space.Factors[2] = loop.Factor{Name: "size", Kind: loopspace.Numeric, Scale: loopspace.Circular, Levels: []loop.Level{
 		{Name: "east", Low: -45, High: 45, Target: .25}, {Name: "rest", Low: 45, High: 315, Target: .75}}}
 	for posted, want := range map[string]struct {
 		code  loop.Code
 		value float64
-	}{"-45": {0, -45}, "315": {0, -45}, "405": {1, 45}, "-90": {1, 270}, "720": {0, 0}, "null": {loop.Unknown, math.NaN()}} {
+	}{"-45": {0, -45}, "315": {0, -45}, "405": {1, 45}, "-90": {1, 270}, "720": {0, 0}, "null": {loopspace.Unknown, math.NaN()}} {
 		wrong := &validationErrors{limit: 20}
 		b := newBuilder(space, nil, wrong, 10)
 		if err := decodeNDJSON(strings.NewReader(`{"example":"e","correct":true,"scenario":{"size":`+posted+`}}`), b); err != nil || len(wrong.list) > 0 {

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // maxLine bounds a line of NDJSON, in bytes. A row of 256 factors needs some
@@ -305,7 +306,7 @@ func (b *builder) readFactor(c *scanner, f int) error {
 	// If the factor has a level already, it is that label, and its two values must agree.
 	before := b.draft.codes[f]
 	err := readFactorValue(c, b, f)
-	if before != loop.Unknown && before != b.draft.codes[f] {
+	if before != space.Unknown && before != b.draft.codes[f] {
 		b.addError(labelColumn, nil, "the row and its scenario have different labels (leave one out)")
 	}
 	return err

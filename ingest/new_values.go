@@ -7,6 +7,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // A new value is one for which the space has no level. An observation keeps it. In an outcome it is a validation error,
@@ -14,7 +15,7 @@ import (
 
 // keepsNewValue reports whether a value of factor f that matches none of its levels is kept, and not rejected.
 func (b *builder) keepsNewValue(f int) bool {
-	return b.isObservations() || (b.expectsNewLevels && b.space.Factors[f].Kind != loop.Numeric)
+	return b.isObservations() || (b.expectsNewLevels && b.space.Factors[f].Kind != space.Numeric)
 }
 
 // addNewValue records in the draft a value of factor f that matches none of its levels.

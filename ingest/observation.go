@@ -15,6 +15,8 @@ import (
 	"hone/api"
 	"hone/loop"
 	"hone/loop/aggregate"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // This file handles observations: rows that say how often each scenario occurs in deployment. A row is one observed
@@ -281,7 +283,7 @@ func observedWindow(o *loop.Outcome, now time.Time) (from, until int64) {
 }
 
 func isRealExample(o *loop.Outcome) bool {
-	return o.Origin == loop.Real && !aggregate.IsTotal(o.Example)
+	return o.Origin == evidence.Real && !aggregate.IsTotal(o.Example)
 }
 
 // observedGroup returns the group of an outcome's observation. Names are unique only within an evaluation set, a day
@@ -333,7 +335,7 @@ func (b *builder) endObservation() {
 
 	if d.out.Observed.Count == 0 { // tools list levels that never occurred; ignore the row's levels
 		for f := range d.codes {
-			d.codes[f] = loop.Unknown
+			d.codes[f] = space.Unknown
 		}
 		copy(d.values, b.noValues)
 		d.hasValues = false
@@ -374,7 +376,7 @@ func (b *builder) setMarginalLevel() {
 			b.addError(factorColumn, factor.Text, "%s is not a factor of space %q%s",
 				quote(factor.Text), b.space.Name, suggest(factor.Text, b.factorNames))
 		}
-	case d.codes[f] != loop.Unknown || d.newValues != nil:
+	case d.codes[f] != space.Unknown || d.newValues != nil:
 		b.addError(factorColumn, factor.Text, "the row sets %s twice", factor.Text)
 	default:
 		if level.Known {

@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // observe posts observations and returns the status and the answer.
@@ -40,7 +41,7 @@ func observe(t *testing.T, server *httptest.Server, contentType, body string, qu
 
 // Rows, joint counts and counts by factor say the same things in NDJSON and in Arrow.
 func TestObservationsInEachForm(t *testing.T) {
-	const u, a = loop.Unknown, loop.Absent
+	const u, a = space.Unknown, space.Absent
 	type seen struct {
 		group     string
 		codes     []loop.Code

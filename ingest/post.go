@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Length limits of request parameters, in bytes.
@@ -38,20 +39,20 @@ func readPost(c huma.Context, known ...string) (*loop.Post, *api.Problem) {
 	checkCommonParameters(post, errs, "query.run")
 
 	line, version, ok := strings.Cut(query("model"), "@")
-	if !ok || !loop.ValidName(line) || !validVersion(version) {
+	if !ok || !sample.ValidName(line) || !validVersion(version) {
 		errs.add("query.model", query("model"), "%s is not a model version (LINE@VERSION, as in detector@7)",
 			quote(query("model")))
 	}
 	post.ModelLine = line
 	post.Version = version
 
-	if post.Task != "" && !loop.ValidName(post.Task) {
+	if post.Task != "" && !sample.ValidName(post.Task) {
 		errs.add("query.task", post.Task, "%s is not a task's name", quote(post.Task))
 	}
 
 	if post.EvalSet != "" {
 		name, version, versioned := strings.Cut(post.EvalSet, "@")
-		if !loop.ValidName(name) || (versioned && !validVersion(version)) {
+		if !sample.ValidName(name) || (versioned && !validVersion(version)) {
 			errs.add("query.eval_set", post.EvalSet, "%s is not an eval set (NAME or NAME@VERSION)",
 				quote(post.EvalSet))
 		}
@@ -71,7 +72,7 @@ func readPost(c huma.Context, known ...string) (*loop.Post, *api.Problem) {
 // checkCommonParameters validates the parameters common to all kinds of post: space, run or source, and key. post.Run
 // holds the source of observations, so runLocation names the parameter for errors: query.run or query.source.
 func checkCommonParameters(post *loop.Post, errs *validationErrors, runLocation string) {
-	if !loop.ValidName(post.Space) {
+	if !sample.ValidName(post.Space) {
 		errs.add("query.space", post.Space, "%s is not a space's name", quote(post.Space))
 	}
 	if len(post.Run) > maxName || !printable(post.Run) {
@@ -100,7 +101,7 @@ func rejectUnknownParameters(c huma.Context, errs *validationErrors, known ...st
 
 // validVersion reports whether s is a valid version. Unlike a name, a version may start with a digit, so it is checked
 // behind a letter. That letter takes one of a name's 63 bytes.
-func validVersion(s string) bool { return loop.ValidName("v"+s) && s != "" && len(s) < 63 }
+func validVersion(s string) bool { return sample.ValidName("v"+s) && s != "" && len(s) < 63 }
 
 // printable reports whether s is UTF-8 without ASCII control characters.
 func printable(s string) bool {

@@ -15,6 +15,8 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 func TestPostNDJSON(t *testing.T) {
@@ -38,17 +40,17 @@ func TestPostNDJSON(t *testing.T) {
 		t.Errorf("post is %+v, want %+v", p.Post, want)
 	}
 
-	const u, a = loop.Unknown, loop.Absent
+	const u, a = space.Unknown, space.Absent
 	nan := math.NaN()
 	want := []loop.Outcome{
-		{Example: "a17", Group: "clip3", Scenario: []loop.Code{0, u, u, u, u, u}, Loss: 1_200_000, HasLoss: true, Origin: loop.Real, Source: loop.SourceTarget,
+		{Example: "a17", Group: "clip3", Scenario: []loop.Code{0, u, u, u, u, u}, Loss: 1_200_000, HasLoss: true, Origin: evidence.Real, Source: space.SourceTarget,
 			URI: "s3://field/3/é 17.png"},
 		{Example: sampleDigest.String(), Group: sampleDigest.String(), Sample: sampleDigest, Scenario: []loop.Code{0, 1, 1, 1, a, a},
-			Values: []float64{nan, nan, 15, nan, nan, nan}, Correct: true, Origin: loop.Synthetic, Source: loop.SourceProbe, Weight: .75},
+			Values: []float64{nan, nan, 15, nan, nan, nan}, Correct: true, Origin: evidence.Synthetic, Source: space.SourceProbe, Weight: .75},
 		{Example: "b", Group: "b", Scenario: []loop.Code{u, u, 1, 1, a, a}, Values: []float64{nan, nan, 12.5, nan, nan, nan},
-			Correct: true, HasLoss: true, Origin: loop.Real, Source: loop.SourceTarget},
+			Correct: true, HasLoss: true, Origin: evidence.Real, Source: space.SourceTarget},
 		// The colour is not red, so the tint is absent although the row does not state it.
-		{Example: "c", Group: "c", Scenario: []loop.Code{u, u, 0, 0, 1, a}, Correct: true, Origin: loop.Synthetic, Source: loop.SourceTarget},
+		{Example: "c", Group: "c", Scenario: []loop.Code{u, u, 0, 0, 1, a}, Correct: true, Origin: evidence.Synthetic, Source: space.SourceTarget},
 	}
 
 	for i, o := range p.Rows {

@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // end validates the draft and, if it is valid, keeps it as an outcome, observation or score.
@@ -25,7 +27,7 @@ func (b *builder) end() {
 func (b *builder) endOutcome() {
 	d := &b.draft
 	out := &d.out
-	out.Source = loop.SourceTarget // an example counts as drawn from the target distribution
+	out.Source = space.SourceTarget // an example counts as drawn from the target distribution
 	b.copyNonNumeric()
 
 	// A row names an example, a sample or both. The source of a sample is filled in later, by resolve.
@@ -72,7 +74,7 @@ func (b *builder) endOutcome() {
 	}
 
 	switch out.Origin {
-	case "", loop.Synthetic, loop.Real:
+	case "", evidence.Synthetic, evidence.Real:
 	default:
 		b.addError(originColumn, string(out.Origin), "%s is not an origin (real or synthetic)",
 			quote(string(out.Origin)))
@@ -183,28 +185,28 @@ func (b *builder) inferAbsent() {
 	for f := range codes {
 		when := b.space.Factors[f].When
 		if when == nil {
-			if codes[f] == loop.Absent {
-				b.addError(b.factorNames[f], loop.AbsentName, "%q is always present (null where it is not known)",
+			if codes[f] == space.Absent {
+				b.addError(b.factorNames[f], space.AbsentName, "%q is always present (null where it is not known)",
 					b.factorNames[f])
 			}
 			continue
 		}
 
 		parent := codes[when.Factor]
-		if parent == loop.Unknown {
+		if parent == space.Unknown {
 			continue
 		}
 
 		present := parent.IsLevel() && when.Contains(int(parent))
 		switch {
-		case present && codes[f] == loop.Absent:
-			b.addError(b.factorNames[f], loop.AbsentName, "%q is present where %s=%s (null where it is not known)",
+		case present && codes[f] == space.Absent:
+			b.addError(b.factorNames[f], space.AbsentName, "%q is present where %s=%s (null where it is not known)",
 				b.factorNames[f], b.factorNames[when.Factor], b.space.Text(when.Factor, parent))
 		case !present && codes[f].IsLevel():
 			b.addError(b.factorNames[f], b.space.Text(f, codes[f]), "%q is absent where %s=%s (leave it out)",
 				b.factorNames[f], b.factorNames[when.Factor], b.space.Text(when.Factor, parent))
 		case !present:
-			codes[f] = loop.Absent
+			codes[f] = space.Absent
 		}
 	}
 }

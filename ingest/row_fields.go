@@ -32,7 +32,7 @@ func (b *builder) setLevel(f int, name string) {
 		return
 	}
 
-	if factor := &b.space.Factors[f]; factor.Kind == loop.Numeric {
+	if factor := &b.space.Factors[f]; factor.Kind == space.Numeric {
 		low, high := space.Extent(factor)
 		b.addError(b.factorNames[f], name,
 			"%s is neither a number nor a bin of %q (%v to %v, or null where it is not known)",
@@ -84,7 +84,7 @@ func (b *builder) setString(index int, text string) {
 // other factor gets the level whose name is that number, such as the code of a class.
 func (b *builder) setNumber(f int, v float64) {
 	factor := &b.space.Factors[f]
-	if factor.Kind != loop.Numeric {
+	if factor.Kind != space.Numeric {
 		if code, ok := b.levels[f][humanize.Decimal(v)]; ok {
 			b.draft.codes[f] = code
 			return
@@ -118,7 +118,7 @@ func (b *builder) setNumber(f int, v float64) {
 	}
 
 	// The value lies outside all bins. It is kept without a bin, and gets one if the factor's range is widened.
-	b.draft.codes[f] = loop.Unknown
+	b.draft.codes[f] = space.Unknown
 	b.draft.values[f] = v
 	b.draft.hasValues = true
 }

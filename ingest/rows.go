@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // This file validates rows, whatever their encoding. For each row a decoder calls builder.begin, fills the draft with
@@ -162,13 +163,13 @@ const rowBytes = int64(unsafe.Sizeof(loop.Outcome{}))
 const observationBytes = int64(unsafe.Sizeof(loop.Observation{}))
 
 // newBuilder returns a builder of outcomes. task is nil if the space declares no tasks.
-func newBuilder(space *loop.Space, task *loop.Task, errs *validationErrors, maxRows int) *builder {
+func newBuilder(space *loop.Space, task *loopspace.Task, errs *validationErrors, maxRows int) *builder {
 	return newBuilderOf(loop.OutcomeColumns, space, task, errs, maxRows)
 }
 
 // newBuilderOf returns a builder of rows with the given columns. It records validation errors in errs.
 func newBuilderOf(
-	columns []loop.OutcomeColumn, space *loop.Space, task *loop.Task, errs *validationErrors, maxRows int,
+	columns []loop.OutcomeColumn, space *loop.Space, task *loopspace.Task, errs *validationErrors, maxRows int,
 ) *builder {
 	factors := len(space.Factors)
 	b := &builder{
@@ -213,8 +214,8 @@ func newBuilderOf(
 		for l, name := range c.Levels {
 			b.levels[f][name] = loop.Code(l)
 		}
-		b.levels[f][loop.AbsentName] = loop.Absent
-		b.levels[f][loop.UnknownName] = loop.Unknown
+		b.levels[f][loopspace.AbsentName] = loopspace.Absent
+		b.levels[f][loopspace.UnknownName] = loopspace.Unknown
 	}
 	b.draft.values = slices.Clone(b.noValues)
 	return b
@@ -238,7 +239,7 @@ func (b *builder) begin(line int) error {
 	d := &b.draft
 	clear(d.raw)
 	for f := range d.codes {
-		d.codes[f] = loop.Unknown
+		d.codes[f] = loopspace.Unknown
 	}
 
 	// Reset only the numbers that the previous row changed.

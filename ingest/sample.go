@@ -16,6 +16,9 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/aggregate"
+	"hone/loop/evidence"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 )
 
 // A row refers to a sample in one of three ways. From the most specific:
@@ -201,7 +204,7 @@ func (b *builder) resolveRow(out *loop.Outcome, found *foundSamples, evalSet str
 			return
 		}
 	case out.Sample.IsZero():
-		out.Origin = cmp.Or(out.Origin, loop.Real)
+		out.Origin = cmp.Or(out.Origin, evidence.Real)
 		return
 	case !ok:
 		b.addError(sampleColumn, out.Sample.String(), "no committed sample of space %q has this digest",
@@ -241,7 +244,7 @@ func hasOnlyDigest(out *loop.Outcome) bool {
 // applySample copies the scenario, origin and weight of the referenced sample into an outcome. A conflicting value in
 // the row is a validation error.
 func (b *builder) applySample(out *loop.Outcome, sample *loop.Resolved) {
-	origin := cmp.Or(sample.Origin, loop.Synthetic)
+	origin := cmp.Or(sample.Origin, evidence.Synthetic)
 	if out.Origin != "" && out.Origin != origin {
 		b.addError(originColumn, string(out.Origin), "the sample is %s (leave origin out)", origin)
 	}
@@ -264,13 +267,13 @@ func (b *builder) applySample(out *loop.Outcome, sample *loop.Resolved) {
 
 		posted := out.Scenario[f]
 		switch {
-		case code == loop.Unknown && (sample.Example != "" || sample.Ambiguous):
+		case code == space.Unknown && (sample.Example != "" || sample.Ambiguous):
 			// The client may know a value that the importer did not, or which of the ambiguous samples it used.
-			if posted != loop.Unknown || !hasValue || math.IsNaN(value) {
+			if posted != space.Unknown || !hasValue || math.IsNaN(value) {
 				value = out.Values[f]
 				hasValue = true
 			}
-		case posted != loop.Unknown && posted != code:
+		case posted != space.Unknown && posted != code:
 			prefix := "the sample was made with"
 			if sample.Example != "" {
 				prefix = "the example was imported with"
@@ -313,7 +316,7 @@ func (b *builder) applySample(out *loop.Outcome, sample *loop.Resolved) {
 
 	// A training sample that the model has not seen yet measures the model on the mixture of scenarios it trains on.
 	// One without a weight is no random draw, and so is no evidence.
-	if out.Unseen && sample.Domain == loop.Train && !sample.Withdrawn && sample.Weight > 0 {
-		out.Source = loop.SourceMixture
+	if out.Unseen && sample.Domain == loopsample.Train && !sample.Withdrawn && sample.Weight > 0 {
+		out.Source = space.SourceMixture
 	}
 }

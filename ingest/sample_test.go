@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // In an imported eval set a row is the example that it names, by the importer's
@@ -52,7 +53,7 @@ func TestImportedExamples(t *testing.T) {
 			for f, code := range o.Scenario {
 				if !math.IsNaN(o.Values[f]) {
 					text += fmt.Sprintf(" %s=%v", w.space.Factors[f].Name, o.Values[f])
-				} else if code != loop.Unknown {
+				} else if code != space.Unknown {
 					text += " " + w.space.Factors[f].Name + "=" + w.space.Text(f, code)
 				}
 			}

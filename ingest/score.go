@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/statistics"
 )
 
@@ -96,7 +97,7 @@ func (b *builder) endScore() {
 
 // applyScoredSample gives a score the scenario of its sample.
 func (b *builder) applyScoredSample(out *loop.Outcome, r *loop.Resolved) {
-	if r.Domain != loop.Train {
+	if r.Domain != sample.Train {
 		b.addError(sampleColumn, out.Sample.String(),
 			"this is an evaluation sample (only training samples have scores; post outcomes for it)")
 		return

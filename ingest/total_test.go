@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 func TestARowWithAClassAndOnlyMetricsIsItsTotal(t *testing.T) {
@@ -32,7 +32,7 @@ func TestARepeatedClassIsAnEpochOnlyForAMetricOfWholeSets(t *testing.T) {
 	for isOfWholeSet, want := range map[bool]int{true: 200, false: 422} {
 		w := newWorld()
 		w.space = taskSpace()
-		w.space.Tasks[1].Verdict = &loop.Criterion{Metric: "millis", WholeSet: isOfWholeSet}
+		w.space.Tasks[1].Verdict = &space.Criterion{Metric: "millis", WholeSet: isOfWholeSet}
 		server, _ := serve(t, w, Options{})
 
 		got := post(t, server, api.NDJSON, strings.NewReader(rows), "task", "detect")

@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // lateWarning also reaches a job that has reused a version's name by mistake.
@@ -40,7 +41,7 @@ func (b *builder) warnings() string {
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		for f, code := range out.Scenario {
-			if code == loop.Unknown && !math.IsNaN(out.Values[f]) {
+			if code == space.Unknown && !math.IsNaN(out.Values[f]) {
 				outOfRange[b.factorNames[f]+" "+b.space.Factors[f].Beyond(out.Values[f])]++
 			}
 		}

@@ -14,6 +14,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // An address object gives the location of each sample of a manifest, row for row. It is NDJSON: a header
@@ -83,7 +84,7 @@ func checkPack(key string) error {
 }
 
 func checkAddress(a loop.Address) error {
-	if a.Offset < 0 || a.Length <= 0 || a.Length > loop.MaxSampleBytes || a.Offset > math.MaxInt64-a.Length {
+	if a.Offset < 0 || a.Length <= 0 || a.Length > sample.MaxSampleBytes || a.Offset > math.MaxInt64-a.Length {
 		return invalid.Errorf("address", "bytes %d+%d are out of bounds", a.Offset, a.Length)
 	}
 	return nil

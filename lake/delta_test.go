@@ -14,6 +14,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -79,7 +80,7 @@ func storesUnchangedDelta(t *testing.T, l *Lake, base version) bool {
 
 // trainingEntry returns a training sample of the first round, which fills a pack.
 func trainingEntry(index int, pack byte) entry {
-	return entry{manifestRow(loop.Train, 1, 0, uint64(index)), loop.Address{Key: packKey(pack), Length: 1024}}
+	return entry{manifestRow(sample.Train, 1, 0, uint64(index)), loop.Address{Key: packKey(pack), Length: 1024}}
 }
 
 // C26, I8
@@ -121,7 +122,7 @@ func drawChanges(t *rapid.T, samples map[int]entry) []entry {
 			continue
 		}
 
-		row := manifestRow(loop.Train, 1+i/8, 0, uint64(i%8))
+		row := manifestRow(sample.Train, 1+i/8, 0, uint64(i%8))
 		row.Name.Attempt = attempt
 		samples[i] = entry{row, loop.Address{Key: packKey(pack), Offset: int64(i) * 1024, Length: 1024}}
 	}

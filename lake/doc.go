@@ -6,7 +6,7 @@
 //
 // A [Lake] is a directory, which several processes may share:
 //
-//	packs/E/hh/DIGEST.tar            samples, in the layout of loop.AppendSample; or assets
+//	packs/E/hh/DIGEST.tar            samples, in the layout of sample.AppendSample; or assets
 //	packs/E/hh/DIGEST.tar.zst        with compact packs: small samples, compressed (pack_compressed.go)
 //	packs/E/hh/DIGEST.samples.tar    other samples; DIGEST covers their keys and digests, not the file (pack.go)
 //	parts/E/hh/DIGEST.parquet        rows of samples, verdicts or outcomes

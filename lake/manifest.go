@@ -18,6 +18,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A manifest lists the samples of a dataset version. Where their bytes lie is in a separate address object
@@ -89,7 +90,7 @@ func (l *Lake) putManifest(
 	fail := func(err error) (loop.Object, loop.Object, error) {
 		return loop.Object{}, loop.Object{}, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
-	if !loop.ValidName(name) {
+	if !sample.ValidName(name) {
 		return fail(invalid.NotAName("name", name))
 	}
 
@@ -252,13 +253,13 @@ func parseManifestRow(line []byte) (r loop.ManifestRow, _ error) {
 	r.Name.Component, errs[1] = strconv.Atoi(nextValue(`"component":`))
 	r.Name.Index, errs[2] = strconv.ParseUint(nextValue(`"index":`), 10, 64)
 	r.Name.Attempt, errs[3] = strconv.Atoi(nextValue(`"attempt":`))
-	r.Digest, errs[4] = loop.ParseDigest(nextValue(`"digest":`))
+	r.Digest, errs[4] = sample.ParseDigest(nextValue(`"digest":`))
 	r.Weight, errs[5] = strconv.ParseFloat(nextValue(`"importance_weight":`), 64)
 	if errors.Join(errs[:]...) != nil {
 		return loop.ManifestRow{}, errNotCanonical
 	}
 
-	r.Name.Domain, _ = loop.ParseDomain(nextValue(`"split":`))
+	r.Name.Domain, _ = sample.ParseDomain(nextValue(`"split":`))
 	r.Split = r.Name.Domain.String()
 	return r, nil
 }

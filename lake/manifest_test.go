@@ -19,6 +19,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -38,7 +39,7 @@ func sequenceOf(entries []entry) iter.Seq2[loop.ManifestRow, loop.Address] {
 	}
 }
 
-func manifestRow(domain loop.Domain, round, component int, index uint64) loop.ManifestRow {
+func manifestRow(domain sample.Domain, round, component int, index uint64) loop.ManifestRow {
 	return loop.ManifestRow{
 		Name:   loop.Name{Domain: domain, Round: round, Component: component, Index: index},
 		Digest: loop.Digest{0xab},
@@ -52,9 +53,9 @@ func packKey(n byte) string { return Key{Kind: Pack, Epoch: 1, Digest: loop.Dige
 // threeEntries returns the samples of goldenManifest and goldenAddresses.
 func threeEntries() []entry {
 	entries := []entry{
-		{manifestRow(loop.Train, 1, 0, 0), loop.Address{Key: packKey(2), Offset: 0, Length: 1024}},
-		{manifestRow(loop.Train, 1, 0, 3), loop.Address{Key: packKey(1), Offset: 512, Length: 1024}},
-		{manifestRow(loop.Evaluation, 1, 0, 0), loop.Address{Key: packKey(2), Offset: 1024, Length: 1536}},
+		{manifestRow(sample.Train, 1, 0, 0), loop.Address{Key: packKey(2), Offset: 0, Length: 1024}},
+		{manifestRow(sample.Train, 1, 0, 3), loop.Address{Key: packKey(1), Offset: 512, Length: 1024}},
+		{manifestRow(sample.Evaluation, 1, 0, 0), loop.Address{Key: packKey(2), Offset: 1024, Length: 1536}},
 	}
 	entries[0].row.Weight = 1.0 / 3
 	entries[1].row.Weight = 1e-7
@@ -125,8 +126,8 @@ func TestAManifestRowIsEncodedAsByEncodingJSON(t *testing.T) {
 			Name: loop.Name{
 				Round:     rapid.IntRange(1, 1e9).Draw(t, "round"),
 				Component: rapid.IntRange(0, 1e9).Draw(t, "component"),
-				Index:     rapid.Uint64Range(0, loop.MaxQuota-1).Draw(t, "index"),
-				Attempt:   rapid.IntRange(0, loop.MaxAttempt).Draw(t, "attempt"),
+				Index:     rapid.Uint64Range(0, sample.MaxQuota-1).Draw(t, "index"),
+				Attempt:   rapid.IntRange(0, sample.MaxAttempt).Draw(t, "attempt"),
 			},
 		}
 		want, err := json.Marshal(api.ManifestRow{
@@ -252,7 +253,7 @@ func TestAManifestOfInvalidRowsIsNotWritten(t *testing.T) {
 		return entries
 	}
 	valid := threeEntries()
-	extra := entry{manifestRow(loop.Evaluation, 1, 0, 9), valid[0].address}
+	extra := entry{manifestRow(sample.Evaluation, 1, 0, 9), valid[0].address}
 	l := openLake(t)
 
 	for defect, entries := range map[string][]entry{
@@ -316,7 +317,7 @@ func TestALargeManifestIsWrittenAndReadInBoundedMemory(t *testing.T) {
 	samples := func(yield func(loop.ManifestRow, loop.Address) bool) {
 		for i := range rowCount {
 			measureAt(i)
-			row := manifestRow(loop.Train, 1+i/1000, i/100%10, uint64(i%100))
+			row := manifestRow(sample.Train, 1+i/1000, i/100%10, uint64(i%100))
 			address := loop.Address{Key: packKey(byte(i / 512)), Offset: int64(i%512) * 1024, Length: 1024}
 			if !yield(row, address) {
 				return

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/tests/long"
 )
 
@@ -256,7 +257,7 @@ func TestImportedAndGeneratedSamplesAreMergedC21(t *testing.T) {
 	l := openLake(t)
 	rows := sampleRows(0, 3)
 	rows[1].Example = "x"
-	rows[1].Origin = loop.Real
+	rows[1].Origin = evidence.Real
 	var parts []loop.Added
 	for i, row := range rows {
 		parts = append(parts, addedPart(writeSamples(t, l, gloveSpace(t), row), uint64(1+i)))

@@ -26,14 +26,14 @@ import (
 // only that encoding, and therefore detects any change of a SamplePack.
 
 // tarEnd is the two empty blocks that end a tar.
-var tarEnd = loop.AppendEnd(nil)
+var tarEnd = sample.AppendEnd(nil)
 
 // SetCompactPacks sets the function that reports whether new packs may have the compact forms. Without it, all are plain,
 // as programs that read the lake's files expect. Call SetCompactPacks before the lake is used concurrently.
 func (l *Lake) SetCompactPacks(allowed func() bool) { l.compactPacks = allowed }
 
 // PutSamples puts a pack in the cheapest form that is allowed. samples has the tar entries of each sample, which the
-// caller has verified with loop.ReadSample, and digests the results of that. The object's Bytes are those of the tar,
+// caller has verified with sample.ReadSample, and digests the results of that. The object's Bytes are those of the tar,
 // to which addresses refer, even if it is compressed.
 func (l *Lake) PutSamples(
 	ctx context.Context, epoch uint64, samples [][]byte, digests []loop.Digest,
@@ -138,7 +138,7 @@ func verifySamplePack(r io.Reader, want loop.Digest) error {
 		if err := copySample(&entries, in); err != nil {
 			return err
 		}
-		key, _, digest, err := loop.ReadSample(entries.Bytes(), loop.MaxSampleBytes)
+		key, _, digest, err := sample.ReadSample(entries.Bytes(), sample.MaxSampleBytes)
 		if err != nil {
 			return ErrCorrupt
 		}
@@ -156,7 +156,7 @@ func copySample(entries *bytes.Buffer, in *bufio.Reader) error {
 
 		key, size, err := sample.FirstEntry(header)
 		belongs := err == nil && (previous == "" || key == previous)
-		if !belongs || entries.Len()+size > loop.MaxSampleBytes {
+		if !belongs || entries.Len()+size > sample.MaxSampleBytes {
 			return nil //nolint:nilerr // the caller checks what follows
 		}
 		previous = key

@@ -15,6 +15,7 @@ import (
 
 	"hone/lake/laketest"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -36,7 +37,7 @@ func randomPack(t testing.TB, samples int, sizes ...int) (p testPack) {
 			members = append(members, loop.Member{Ext: fmt.Sprint("m", number), Bytes: content})
 		}
 
-		entries, digest, err := loop.AppendSample(nil, loop.Name{Round: 1, Index: uint64(i)}.Key(), members)
+		entries, digest, err := sample.AppendSample(nil, loop.Name{Round: 1, Index: uint64(i)}.Key(), members)
 		must(t, err)
 		p.samples = append(p.samples, entries)
 		p.digests = append(p.digests, digest)
@@ -44,7 +45,7 @@ func randomPack(t testing.TB, samples int, sizes ...int) (p testPack) {
 	return p
 }
 
-func (p testPack) tar() []byte { return loop.AppendEnd(slices.Concat(p.samples...)) }
+func (p testPack) tar() []byte { return sample.AppendEnd(slices.Concat(p.samples...)) }
 
 func (p testPack) put(t testing.TB, l *Lake) loop.Object {
 	t.Helper()
@@ -143,10 +144,10 @@ func TestVerificationDetectsAnyChangeOfAPackThatIsNamedByItsSamples(t *testing.T
 
 	changed := map[string][]byte{
 		"a further byte":    append(slices.Clone(archive), 0),
-		"two further ends":  loop.AppendEnd(loop.AppendEnd(slices.Clone(archive))),
-		"a missing sample":  loop.AppendEnd(slices.Clone(pack.samples[0])),
+		"two further ends":  sample.AppendEnd(sample.AppendEnd(slices.Clone(archive))),
+		"a missing sample":  sample.AppendEnd(slices.Clone(pack.samples[0])),
 		"a repeated sample": slices.Concat(pack.samples[0], archive),
-		"another order":     loop.AppendEnd(slices.Concat(pack.samples[1], pack.samples[0])),
+		"another order":     sample.AppendEnd(slices.Concat(pack.samples[1], pack.samples[0])),
 	}
 	for i := range archive {
 		flipped := slices.Clone(archive)

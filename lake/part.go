@@ -16,6 +16,8 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 )
 
 // This file encodes parts: Parquet files of rows about samples, verdicts or outcomes. A list of fields describes a
@@ -64,8 +66,8 @@ func orNull(f field) field {
 // string "absent" that a conditional factor does not apply to the sample. A missing value is null.
 func withFactors(fields []field, space *loop.Space, trailing ...field) ([]field, error) {
 	for _, c := range space.Columns() {
-		name := loop.PartColumn(c.Name)
-		if c.Kind == loop.Numeric {
+		name := loopspace.PartColumn(c.Name)
+		if c.Kind == loopspace.Numeric {
 			fields = append(fields, orNull(doubles(name)))
 			name += LevelSuffix
 		}
@@ -232,12 +234,12 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 			return invalid.Errorf(space.Factors[f].Name, "there is no level %d", code)
 		}
 
-		if space.Factors[f].Kind == loop.Numeric {
+		if space.Factors[f].Kind == loopspace.Numeric {
 			// A value is stored if it falls in a level, or if it has no level because it lies outside the factor's
 			// range.
 			x, ok := value(f)
 			hasValue := ok && !math.IsNaN(x)
-			outOfRange := hasValue && code == loop.Unknown && space.Factors[f].Beyond(x) != ""
+			outOfRange := hasValue && code == loopspace.Unknown && space.Factors[f].Beyond(x) != ""
 			if outOfRange || (hasValue && code.IsLevel()) {
 				c.double(x)
 			} else {
@@ -246,7 +248,7 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 		}
 
 		switch {
-		case code == loop.Unknown:
+		case code == loopspace.Unknown:
 			c.null()
 		case code.IsLevel():
 			c.level(int(code), space.Text(f, code))
@@ -260,7 +262,7 @@ func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(facto
 
 // metrics writes one column per metric of the space, with null for NaN. values is empty if the space declared no
 // metrics when the row was read.
-func (c *columns) metrics(declared []loop.Metric, values []float64) error {
+func (c *columns) metrics(declared []loopspace.Metric, values []float64) error {
 	if len(values) != 0 && len(values) != len(declared) {
 		return invalid.Errorf("metrics", "%d values for %d metrics", len(values), len(declared))
 	}
@@ -356,11 +358,11 @@ type noCloseWriter struct{ io.Writer }
 
 // checkName rejects an invalid sample name, so that no part holds a row that cannot be read back.
 func checkName(n loop.Name) error {
-	_, validDomain := loop.ParseDomain(n.Domain.String())
+	_, validDomain := sample.ParseDomain(n.Domain.String())
 	validRound := n.Round >= 1 && n.Round <= math.MaxInt32
 	validComponent := n.Component >= 0 && n.Component <= math.MaxInt32
-	validAttempt := n.Attempt >= 0 && n.Attempt <= loop.MaxAttempt
-	if !validDomain || !validRound || !validComponent || !validAttempt || n.Index >= loop.MaxQuota {
+	validAttempt := n.Attempt >= 0 && n.Attempt <= sample.MaxAttempt
+	if !validDomain || !validRound || !validComponent || !validAttempt || n.Index >= sample.MaxQuota {
 		return invalid.Errorf("name", "%+v is not the name of a sample", n)
 	}
 	return nil

@@ -18,6 +18,9 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // This file has strict readers, with which the tests check what the writers wrote. The server reads parts with DuckDB.
@@ -174,7 +177,7 @@ func (r *rowReader) sample(space *loop.Space) loop.SampleRow {
 	has := r.batch.Schema().HasField
 	if has("example") {
 		row.Example = r.text()
-		row.Origin = loop.Origin(r.text())
+		row.Origin = evidence.Origin(r.text())
 	}
 	if has(gatesColumn) {
 		row.Gates = r.textOrEmpty()
@@ -271,7 +274,7 @@ func (r *rowReader) textOrEmpty() string {
 }
 
 func (r *rowReader) digest() loop.Digest {
-	digest, err := loop.ParseDigest(r.text())
+	digest, err := sample.ParseDigest(r.text())
 	r.record(err)
 	return digest
 }
@@ -297,8 +300,8 @@ func (r *rowReader) name() loop.Name {
 	}
 }
 
-func (r *rowReader) domain() loop.Domain {
-	domain, ok := loop.ParseDomain(r.text())
+func (r *rowReader) domain() sample.Domain {
+	domain, ok := sample.ParseDomain(r.text())
 	if !ok {
 		r.record(errors.New("not a domain"))
 	}
@@ -357,23 +360,23 @@ func (r *rowReader) scenario(space *loop.Space) loop.Scenario {
 func (r *rowReader) factor(factor *loop.Factor) (code loop.Code, fraction uint32) {
 	var value float64
 	var hasValue bool
-	if factor.Kind == loop.Numeric {
+	if factor.Kind == space.Numeric {
 		hasValue = !r.isNull()
 		value = r.float64OrZero()
 	}
 
 	if r.skipNull() {
-		return loop.Unknown, 0
+		return space.Unknown, 0
 	}
 	name := r.text()
-	if name == loop.AbsentName {
-		return loop.Absent, 0
+	if name == space.AbsentName {
+		return space.Absent, 0
 	}
 
 	level := slices.IndexFunc(factor.Levels, func(l loop.Level) bool { return l.Name == name })
 	if level < 0 {
 		r.record(fmt.Errorf("%q is not a level", name))
-		return loop.Unknown, 0
+		return space.Unknown, 0
 	}
 	if hasValue {
 		fraction = factor.Fraction(loop.Code(level), value)
@@ -389,7 +392,7 @@ func ReadManifest(r io.Reader) (ManifestHeader, iter.Seq2[loop.ManifestRow, erro
 	if err := readHeader(in, &header); err != nil {
 		return ManifestHeader{}, nil, fmt.Errorf("lake: read manifest: %w", err)
 	}
-	if header.Hone != ManifestFormat || !loop.ValidName(header.Name) || header.Rows < 0 {
+	if header.Hone != ManifestFormat || !sample.ValidName(header.Name) || header.Rows < 0 {
 		return ManifestHeader{}, nil, invalid.Errorf("header", "%+v is not the header of a manifest", header)
 	}
 

@@ -12,6 +12,8 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // This file defines the columns of each kind of part (a Parquet file; see part.go), and writes their rows. For each
@@ -137,7 +139,7 @@ func (c *columns) posted(declared []loop.OutcomeColumn, post *loop.Post, outcome
 		case column.Type == loop.OutcomeTruth:
 			c.bool(v.Truth)
 		case column.Type == loop.OutcomeExact: // fixed point, so that sums do not depend on their order
-			c.int64(int64(math.RoundToEven(v.Number * loop.MicroUnits)))
+			c.int64(int64(math.RoundToEven(v.Number * evidence.MicroUnits)))
 		case column.Type == loop.OutcomeWhole, column.Type == loop.OutcomeTime:
 			c.int64(int64(v.Number))
 		default:
@@ -244,7 +246,7 @@ func checkFractions(s loop.Scenario) error {
 // assetsColumn holds a sample's slots in its space's list of assets, joined by commas (C37).
 const assetsColumn = "_assets"
 
-func (c *columns) assets(slots []loop.AssetSlot) {
+func (c *columns) assets(slots []space.AssetSlot) {
 	if len(slots) == 0 {
 		c.null()
 		return

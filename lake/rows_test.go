@@ -12,6 +12,9 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 )
 
 // distanceFactor is the position of the numeric factor in gloveSpace.
@@ -22,14 +25,14 @@ func gloveSpace(t testing.TB) *loop.Space {
 	t.Helper()
 	light := loop.Factor{
 		Name:   "light",
-		Kind:   loop.Ordinal,
+		Kind:   loopspace.Ordinal,
 		Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "day", Target: .75}},
 	}
 	colour := evenFactor("colour", "red ∧ blue", `"'`)
-	colour.When = &loop.LevelSet{Factor: 1, Levels: []int{0}}
+	colour.When = &loopspace.LevelSet{Factor: 1, Levels: []int{0}}
 	distance := loop.Factor{
 		Name: "distance",
-		Kind: loop.Numeric,
+		Kind: loopspace.Numeric,
 		Levels: []loop.Level{
 			{Name: "near", Target: .5, Low: .3, High: 1.1},
 			{Name: "far", Target: .5, Low: 1.1, High: 250},
@@ -47,7 +50,7 @@ func gloveSpace(t testing.TB) *loop.Space {
 
 // evenFactor returns a categorical factor whose levels have equal shares.
 func evenFactor(name string, levels ...string) loop.Factor {
-	factor := loop.Factor{Name: name, Kind: loop.Categorical}
+	factor := loop.Factor{Name: name, Kind: loopspace.Categorical}
 	for _, level := range levels {
 		factor.Levels = append(factor.Levels, loop.Level{Name: level, Target: 1 / float64(len(levels))})
 	}
@@ -57,7 +60,7 @@ func evenFactor(name string, levels ...string) loop.Factor {
 // sampleRow returns a sample of gloveSpace. Its fields vary with i, and include values that need 64 bits or quoting.
 func sampleRow(i int) loop.SampleRow {
 	glove := loop.Code(i / 2 % 2)
-	colour := loop.Absent
+	colour := loopspace.Absent
 	if glove == 0 {
 		colour = loop.Code(i / 8 % 2)
 	}
@@ -65,7 +68,7 @@ func sampleRow(i int) loop.SampleRow {
 	row := loop.SampleRow{
 		Campaign: "loop",
 		Name: loop.Name{
-			Domain:    loop.Domain(i % 3),
+			Domain:    sample.Domain(i % 3),
 			Round:     1 + i,
 			Component: i % 5,
 			Index:     uint64(i) * 7,
@@ -179,7 +182,7 @@ func TestAnInvalidSampleIsRejected(t *testing.T) {
 		"an unknown level":        func(r *row) { r.Scenario.Codes = []loop.Code{2, 0, 0, 0} },
 		"round 0":                 func(r *row) { r.Name.Round = 0 },
 		"an unknown domain":       func(r *row) { r.Name.Domain = 7 },
-		"an index above the last": func(r *row) { r.Name.Index = loop.MaxQuota },
+		"an index above the last": func(r *row) { r.Name.Index = sample.MaxQuota },
 		"a score of NaN":          func(r *row) { r.Scores = []loop.Score{{Name: "a", Value: math.NaN()}} },
 		"scores out of order":     func(r *row) { r.Scores = []loop.Score{{Name: "b"}, {Name: "a"}} },
 		"a score twice":           func(r *row) { r.Scores = []loop.Score{{Name: "a"}, {Name: "a"}} },
@@ -202,10 +205,10 @@ func importedRows() []loop.SampleRow {
 	for i := range rows {
 		row := &rows[i]
 		row.Example = fmt.Sprint("img/", i)
-		row.Origin = loop.Real
+		row.Origin = evidence.Real
 		row.Values = []float64{math.NaN(), math.NaN(), math.NaN(), distanceOfLevel[row.Scenario.Codes[distanceFactor]]}
 	}
-	rows[4].Scenario = loop.Scenario{Codes: slices.Repeat([]loop.Code{loop.Unknown}, 4), Fractions: make([]uint32, 4)}
+	rows[4].Scenario = loop.Scenario{Codes: slices.Repeat([]loop.Code{loopspace.Unknown}, 4), Fractions: make([]uint32, 4)}
 	return rows
 }
 
@@ -217,7 +220,7 @@ func TestImportedSamplesKeepTheirExampleOriginAndLevels(t *testing.T) {
 
 	for i, want := range importedRows() {
 		got := rows[i]
-		hasIdentity := got.Example == want.Example && got.Origin == loop.Real && got.Digest == want.Digest
+		hasIdentity := got.Example == want.Example && got.Origin == evidence.Real && got.Digest == want.Digest
 		if !hasIdentity || !slices.Equal(got.Scenario.Codes, want.Scenario.Codes) {
 			t.Errorf("row %d: got %+v, want %+v", i, got, want)
 		}
@@ -301,29 +304,29 @@ func threePosts() []loop.PostRows {
 	correct := loop.Outcome{
 		Example:  "a1",
 		Group:    "clip",
-		Scenario: []loop.Code{0, 1, loop.Absent, 1},
+		Scenario: []loop.Code{0, 1, loopspace.Absent, 1},
 		Values:   []float64{nan, nan, nan, 2.5},
 		Correct:  true,
-		Origin:   loop.Real,
+		Origin:   evidence.Real,
 	}
 	partlyUnknown := loop.Outcome{
 		Example:  "a2",
 		Group:    "clip",
-		Scenario: []loop.Code{loop.Unknown, 0, loop.Unknown, 0},
+		Scenario: []loop.Code{loopspace.Unknown, 0, loopspace.Unknown, 0},
 		Values:   []float64{nan, nan, nan, nan},
 		Loss:     -1_200_000,
 		HasLoss:  true,
-		Origin:   loop.Real,
-		Source:   loop.SourceTarget,
+		Origin:   evidence.Real,
+		Source:   loopspace.SourceTarget,
 	}
 	synthetic := loop.Outcome{
 		Example:  "b1",
 		Group:    "b1",
 		Sample:   loop.Digest{1},
-		Scenario: []loop.Code{1, 0, 1, loop.Unknown},
+		Scenario: []loop.Code{1, 0, 1, loopspace.Unknown},
 		HasLoss:  true,
-		Origin:   loop.Synthetic,
-		Source:   loop.SourceMixture,
+		Origin:   evidence.Synthetic,
+		Source:   loopspace.SourceMixture,
 		Weight:   .3,
 		URI:      "s3://b/1.png",
 	}
@@ -369,12 +372,12 @@ func TestEqualOutcomesGiveTheSamePart(t *testing.T) {
 // spaceWithMetrics is gloveSpace with two tasks, which have three metrics in all.
 func spaceWithMetrics(t *testing.T) *loop.Space {
 	space := gloveSpace(t)
-	space.Tasks = []loop.Task{
-		{Name: "detect", Metrics: []loop.Metric{
-			{Name: "iou", Better: loop.Higher, Fail: new(.5)},
-			{Name: "mm", Better: loop.Lower},
+	space.Tasks = []loopspace.Task{
+		{Name: "detect", Metrics: []loopspace.Metric{
+			{Name: "iou", Better: loopspace.Higher, Fail: new(.5)},
+			{Name: "mm", Better: loopspace.Lower},
 		}},
-		{Name: "pose", Metrics: []loop.Metric{{Name: "select", Better: loop.Lower}}},
+		{Name: "pose", Metrics: []loopspace.Metric{{Name: "select", Better: loopspace.Lower}}},
 	}
 	return space
 }
@@ -386,8 +389,8 @@ func postWithMetrics(rows ...[]float64) loop.PostRows {
 		post.Rows = append(post.Rows, loop.Outcome{
 			Example:  "e",
 			Group:    "e",
-			Scenario: []loop.Code{0, 1, loop.Absent, 1},
-			Origin:   loop.Real,
+			Scenario: []loop.Code{0, 1, loopspace.Absent, 1},
+			Origin:   evidence.Real,
 			Metrics:  metrics,
 		})
 	}
@@ -495,8 +498,8 @@ func BenchmarkWriteOutcomes(b *testing.B) {
 			Correct:  i%7 > 0,
 			HasLoss:  true,
 			Loss:     int64(i%1000) * 1000,
-			Origin:   loop.Real,
-			Source:   loop.SourceTarget,
+			Origin:   evidence.Real,
+			Source:   loopspace.SourceTarget,
 		}
 	}
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -42,7 +43,7 @@ func entriesAfterRound(random *rand.Rand, previous []entry, round int) []entry {
 
 	address := loop.Address{Key: packKey(0), Length: 1024}
 	for i := range 3000 / round / round {
-		entries = append(entries, entry{manifestRow(loop.Train, round, i/1000, uint64(i%1000)), address})
+		entries = append(entries, entry{manifestRow(sample.Train, round, i/1000, uint64(i%1000)), address})
 	}
 	return entries
 }

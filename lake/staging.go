@@ -13,6 +13,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A staging area holds the files that a worker has uploaded for one unit of work, until the gates have judged them. Its
@@ -22,7 +23,7 @@ import (
 var stagedName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}$`)
 
 func workerPath(worker string) (string, error) {
-	if !loop.ValidName(worker) {
+	if !sample.ValidName(worker) {
 		return "", invalid.NotAName("worker", worker).
 			WithRemedy(invalid.NameRule)
 	}
@@ -34,7 +35,7 @@ func unitPath(worker, unitID string) (workerDir, unitDir string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	if _, err := loop.ParseUnit(unitID); err != nil {
+	if _, err := sample.ParseUnit(unitID); err != nil {
 		return "", "", err
 	}
 	return workerDir, workerDir + "/" + unitID, nil
@@ -187,7 +188,7 @@ func (l *Lake) StagedUnits(_ context.Context, worker string) ([]loop.Unit, error
 	var units []loop.Unit
 	for _, e := range entries {
 		// Skip foreign entries.
-		if u, err := loop.ParseUnit(e.Name()); err == nil && e.IsDir() {
+		if u, err := sample.ParseUnit(e.Name()); err == nil && e.IsDir() {
 			units = append(units, u)
 		}
 	}
@@ -205,7 +206,7 @@ func (l *Lake) StagingWorkers(context.Context) ([]string, error) {
 
 	var workers []string
 	for _, e := range entries {
-		if e.IsDir() && loop.ValidName(e.Name()) {
+		if e.IsDir() && sample.ValidName(e.Name()) {
 			workers = append(workers, e.Name())
 		}
 	}

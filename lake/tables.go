@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // tablesPath is a SQL script that lets DuckDB read the lake's rows without Hone. Only the catalogue, in the replicated
@@ -107,7 +108,7 @@ var columnAliases = map[loop.PartKind]string{
 	loop.CorrectionParts: scaledLoss,
 }
 
-var scaledLoss = fmt.Sprintf(" REPLACE (loss / %d AS loss)", int64(loop.MicroUnits))
+var scaledLoss = fmt.Sprintf(" REPLACE (loss / %d AS loss)", int64(evidence.MicroUnits))
 
 // selectParts returns a SELECT of the rows of the parts, without their void rows.
 func selectParts(prefix string, kind loop.PartKind, parts []loop.Part) string {

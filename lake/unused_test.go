@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // The samples of a partlyUsedPack, in order.
@@ -44,7 +45,7 @@ func writePartlyUsedPack(t *testing.T, l *Lake) partlyUsedPack {
 	var pack testPack
 	for i := range rows {
 		members := []loop.Member{{Ext: "txt", Bytes: sampleContent(i)}}
-		entries, digest, err := loop.AppendSample(nil, rows[i].Name.Key(), members)
+		entries, digest, err := sample.AppendSample(nil, rows[i].Name.Key(), members)
 		must(t, err)
 		pack.samples = append(pack.samples, entries)
 		pack.digests = append(pack.digests, digest)

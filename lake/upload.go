@@ -16,6 +16,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file lets a worker upload its bundle (the archive of a unit's samples) straight into its staging area, so that
@@ -100,8 +101,8 @@ func (l *Lake) Uploaded(ctx context.Context) (map[string][]loop.Unit, error) {
 	err := l.walk(ctx, "staging", func(path string, _ fileInfo) bool {
 		// Skip foreign objects: a bundle's key is staging/WORKER/UNIT/NAME.
 		parts := strings.Split(path, "/")
-		if len(parts) == 4 && loop.ValidName(parts[1]) && parts[3] == loop.Bundle {
-			if u, err := loop.ParseUnit(parts[2]); err == nil {
+		if len(parts) == 4 && sample.ValidName(parts[1]) && parts[3] == loop.Bundle {
+			if u, err := sample.ParseUnit(parts[2]); err == nil {
 				units[parts[1]] = append(units[parts[1]], u)
 			}
 		}

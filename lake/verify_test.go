@@ -6,6 +6,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 func TestAnIntactObjectPassesVerification(t *testing.T) {
@@ -33,7 +34,7 @@ func TestADeltaIsStoredOnlyWhileItsBaseIsIntact(t *testing.T) {
 	l := openUnsynced(t)
 	base := writeVersion(t, l, lists.Tabulate(rows, func(i int) entry {
 		address := loop.Address{Key: packKey(0), Offset: int64(i) * 1024, Length: 1024}
-		return entry{manifestRow(loop.Train, 1, 0, uint64(i)), address}
+		return entry{manifestRow(sample.Train, 1, 0, uint64(i)), address}
 	}))
 	if base.addresses.Bytes < minChecksumBytes {
 		t.Fatalf("got %d bytes of addresses, want at least %d", base.addresses.Bytes, minChecksumBytes)

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"hone/internal/invalid"
+	"hone/loop/space"
 )
 
 // AssetKinds are the kinds of asset.
@@ -91,7 +92,7 @@ type AssetWithdrawal struct {
 
 // ValidateAssetName checks that a name can also be the name of a level.
 func ValidateAssetName(name string) error {
-	isReserved := slices.Contains([]string{AbsentName, UnknownName, AnyAsset, OtherAssets}, name)
+	isReserved := slices.Contains([]string{space.AbsentName, space.UnknownName, space.AnyAsset, space.OtherAssets}, name)
 	switch {
 	case name == "" || len(name) > 128 || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return invalid.Errorf("name", "%q is not the name of an asset", name).WithRemedy("a line of 1 to 128 bytes")

@@ -7,6 +7,8 @@ import (
 	"unicode"
 
 	"hone/internal/invalid"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -48,12 +50,12 @@ type Campaign struct {
 	SearchRounds  int    `json:"search_rounds,omitempty"`
 	// Make is the explicit scenario list of a single-round campaign without a policy; Samples is then the sum
 	// of its counts. If Make is empty, a policy decides.
-	Make []Request `json:"make,omitempty" schema:"minItems: 1, maxItems: 10000" doc:"An explicit list of samples to make, in place of a policy, for a campaign without a feedback loop. Factors that an entry omits are drawn from the target distribution."`
+	Make []space.Request `json:"make,omitempty" schema:"minItems: 1, maxItems: 10000" doc:"An explicit list of samples to make, in place of a policy, for a campaign without a feedback loop. Factors that an entry omits are drawn from the target distribution."`
 
 	// Evaluation gives each round's evaluation samples, which Samples does not include.
-	Evaluation EvaluationPlan `json:"evaluation,omitempty" doc:"Evaluation samples to make in each round. They are never used for training."`
-	LearnFrom  []LearnFrom    `json:"learn_from,omitempty" doc:"The model lines whose outcomes steer the campaign."`
-	Gates      []string       `json:"gates,omitempty" read:"custom" items:"oneOf: [{$ref: '#/$defs/name'}, {type: object, minProperties: 1, maxProperties: 1, propertyNames: {$ref: '#/$defs/name'}, additionalProperties: {type: [object, 'null']}}]" doc:"Every campaign has the gate media (every file of a known format is whole, finite and not blank), which is listed only to set its parameters. Further checks that every sample must pass, in this order: format (has a readable image, such as image.png or image.jpg, and label.json, and every .png and .json parses), blank (the image has more than one colour), labels (boxes.json, mask.png and similar files are valid and lie within the image), artifacts (the image has no more noise, checkerboard pattern or banding than a reference), duplicates (is no exact or near copy of another sample of the campaign), alignment (the image resembles real images of its class), privacy (the image is no copy of a protected record), likeness (has a readable image; it holds the real images for tilt_by), and those of hone serve --gate-cmd. A generator whose declared files lack one that a gate needs is rejected; hone gate list names the files and parameters. An entry is NAME, or {NAME: {PARAMETER: VALUE}}."`
+	Evaluation space.EvaluationPlan `json:"evaluation,omitempty" doc:"Evaluation samples to make in each round. They are never used for training."`
+	LearnFrom  []LearnFrom          `json:"learn_from,omitempty" doc:"The model lines whose outcomes steer the campaign."`
+	Gates      []string             `json:"gates,omitempty" read:"custom" items:"oneOf: [{$ref: '#/$defs/name'}, {type: object, minProperties: 1, maxProperties: 1, propertyNames: {$ref: '#/$defs/name'}, additionalProperties: {type: [object, 'null']}}]" doc:"Every campaign has the gate media (every file of a known format is whole, finite and not blank), which is listed only to set its parameters. Further checks that every sample must pass, in this order: format (has a readable image, such as image.png or image.jpg, and label.json, and every .png and .json parses), blank (the image has more than one colour), labels (boxes.json, mask.png and similar files are valid and lie within the image), artifacts (the image has no more noise, checkerboard pattern or banding than a reference), duplicates (is no exact or near copy of another sample of the campaign), alignment (the image resembles real images of its class), privacy (the image is no copy of a protected record), likeness (has a readable image; it holds the real images for tilt_by), and those of hone serve --gate-cmd. A generator whose declared files lack one that a gate needs is rejected; hone gate list names the files and parameters. An entry is NAME, or {NAME: {PARAMETER: VALUE}}."`
 	// GateSetups holds the gates' parameters and references. FalseRejections is the share of valid samples of any
 	// stratum that the calibrated gates may reject together; 0 means DefaultFalseRejections (C30).
 	GateSetups      GateSetups `json:"gate_setups,omitempty"`
@@ -191,7 +193,7 @@ func (c *Campaign) Validate(s *Space) error {
 	}
 
 	for i, g := range c.Gates {
-		if !ValidName(g) {
+		if !sample.ValidName(g) {
 			return invalid.Errorf(invalid.Index("gates", i), "%q is not the name of a gate", g)
 		}
 	}
@@ -203,25 +205,25 @@ func (c *Campaign) validateScalars(s *Space) error {
 	// The search rounds have their own size, so the limits on round sizes apply only to the rest.
 	rest := c.withoutSearch()
 	switch {
-	case !ValidName(c.Name):
+	case !sample.ValidName(c.Name):
 		return invalid.NotAName("name", c.Name).WithRemedy(invalid.NameRule)
-	case c.Evaluation.Samples() > 0 && !ValidName(EvaluationSet(c.Name)):
+	case c.Evaluation.Samples() > 0 && !sample.ValidName(EvaluationSet(c.Name)):
 		return invalid.Errorf("name", "%q is too long for the name of its evaluation set, %s",
 			c.Name, EvaluationSet(c.Name)).
 			WithRemedy("at most %d letters", 63-len(evaluationSuffix))
 	case c.Space != s.Name:
 		return invalid.Errorf("space", "the campaign uses space %q, not %q", c.Space, s.Name)
-	case len(c.Make) == 0 && !ValidName(c.Policy):
+	case len(c.Make) == 0 && !sample.ValidName(c.Policy):
 		return invalid.NotAName("policy", c.Policy)
-	case !ValidName(c.Generator):
+	case !sample.ValidName(c.Generator):
 		return invalid.NotAName("generator", c.Generator)
 	case len(c.GeneratorVersion) > 128 || strings.ContainsFunc(c.GeneratorVersion, unicode.IsControl):
 		return invalid.Errorf("generator", "%.40q is not a version", c.GeneratorVersion).
 			WithRemedy("write NAME@VERSION as hone worker list shows it")
-	case c.Rounds < 1 || c.Rounds > MaxRounds:
-		return invalid.Errorf("rounds", "%d rounds; 1 to %d are allowed", c.Rounds, MaxRounds)
-	case c.Samples >= MaxQuota:
-		return invalid.TooMany("samples", c.Samples, "samples", MaxQuota-1)
+	case c.Rounds < 1 || c.Rounds > space.MaxRounds:
+		return invalid.Errorf("rounds", "%d rounds; 1 to %d are allowed", c.Rounds, space.MaxRounds)
+	case c.Samples >= sample.MaxQuota:
+		return invalid.TooMany("samples", c.Samples, "samples", sample.MaxQuota-1)
 	case rest.Samples > 0 && rest.Samples < uint64(rest.Rounds):
 		return invalid.Errorf("samples", "%d samples cannot be spread over %d rounds", rest.Samples, rest.Rounds).
 			WithRemedy("use fewer rounds")
@@ -232,8 +234,8 @@ func (c *Campaign) validateScalars(s *Space) error {
 		return invalid.Errorf("first_samples", "%d samples exceed the %d of equal rounds, but rounds can only grow",
 			c.FirstSamples, rest.Samples/uint64(rest.Rounds)).
 			WithRemedy("at most %d", rest.Samples/uint64(rest.Rounds))
-	case c.UnitSize < 1 || c.UnitSize > MaxUnit:
-		return invalid.Errorf("unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, MaxUnit)
+	case c.UnitSize < 1 || c.UnitSize > sample.MaxUnit:
+		return invalid.Errorf("unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, sample.MaxUnit)
 	case c.MaxAttempts < 1 || c.MaxAttempts > 100:
 		return invalid.Errorf("max_attempts", "%d attempts; 1 to 100 are allowed", c.MaxAttempts)
 	case c.Advance != AdvanceSealed && c.Advance != AdvancePublished:
@@ -258,8 +260,8 @@ func (c *Campaign) validateLearnFrom(s *Space) error {
 		return invalid.Errorf("evaluation.probe", "probes need evidence, but the campaign has no learn_from").
 			WithRemedy("set evaluation.target instead")
 	}
-	if len(c.LearnFrom) > MaxLearned {
-		return invalid.TooMany("learn_from", len(c.LearnFrom), "entries", MaxLearned)
+	if len(c.LearnFrom) > evidence.MaxLearned {
+		return invalid.TooMany("learn_from", len(c.LearnFrom), "entries", evidence.MaxLearned)
 	}
 
 	for i := range c.LearnFrom {
@@ -282,7 +284,7 @@ func (c *Campaign) validateLearnFrom(s *Space) error {
 // validate checks an entry against the space's tasks and metrics. field is the entry's path, for error messages.
 func (l *LearnFrom) validate(s *Space, field string) error {
 	switch {
-	case !ValidName(l.ModelLine):
+	case !sample.ValidName(l.ModelLine):
 		return invalid.NotAName(field+".model_line", l.ModelLine)
 	case l.Task != "" && len(s.Tasks) > 0 && s.Task(l.Task) == nil:
 		return invalid.Errorf(field+".task", "space %q has no task %q", s.Name, l.Task).
@@ -320,8 +322,8 @@ func (c *Campaign) validateMake(s *Space) error {
 	case len(c.LearnFrom) > 0:
 		return invalid.Errorf("learn_from", "a campaign with a make list cannot learn from outcomes").
 			WithRemedy("remove learn_from, or make")
-	case Requested(c.Make) != c.Samples:
-		return invalid.Errorf("samples", "%d, but the requests sum to %d", c.Samples, Requested(c.Make)).
+	case space.Requested(c.Make) != c.Samples:
+		return invalid.Errorf("samples", "%d, but the requests sum to %d", c.Samples, space.Requested(c.Make)).
 			WithRemedy("leave samples out")
 	}
 

@@ -1,6 +1,10 @@
 package loop
 
-import "hone/internal/invalid"
+import (
+	"hone/internal/invalid"
+	"hone/loop/sample"
+	"hone/loop/space"
+)
 
 // The values of Campaign.Weights and Campaign.RetiredSamples. A campaign stores their defaults as "".
 const (
@@ -20,15 +24,15 @@ func (c *Campaign) validateContinuous() error {
 		return invalid.Errorf("weights", "%q is not a way of weighting", c.Weights).WithRemedy("round or present")
 	case c.RetiredSamples != "" && c.RetiredSamples != RetiredDrop:
 		return invalid.Errorf("retired_samples", "%q is not a choice", c.RetiredSamples).WithRemedy("keep or drop")
-	case c.KeepRounds < 0 || c.KeepRounds > MaxRounds:
-		return invalid.Errorf("keep_rounds", "%d rounds; 1 to %d are allowed", c.KeepRounds, MaxRounds)
+	case c.KeepRounds < 0 || c.KeepRounds > space.MaxRounds:
+		return invalid.Errorf("keep_rounds", "%d rounds; 1 to %d are allowed", c.KeepRounds, space.MaxRounds)
 	case c.FollowDeployment && hasList:
 		return invalid.Errorf("follow_deployment", "a campaign with a make list follows only that list").
 			WithRemedy("remove follow_deployment, or make")
 	case c.SamplesPerRound == 0:
 		return nil
-	case c.SamplesPerRound >= MaxQuota:
-		return invalid.TooMany("samples_per_round", c.SamplesPerRound, "samples", MaxQuota-1)
+	case c.SamplesPerRound >= sample.MaxQuota:
+		return invalid.TooMany("samples_per_round", c.SamplesPerRound, "samples", sample.MaxQuota-1)
 	case len(c.LearnFrom) == 0 && !mayAwaitPhotographs:
 		return invalid.Errorf("learn_from", "with samples_per_round, the rounds would wait for no model, and never pause").
 			WithRemedy("name the model line that is trained on them: learn_from: [{model_line: NAME}]; " +

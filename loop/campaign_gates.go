@@ -14,6 +14,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/evidence"
+	"hone/loop/sample"
 )
 
 // This file configures a campaign's gates: the quality checks that accept or reject each generated sample. A gate may
@@ -37,7 +38,7 @@ const LikenessGate = evidence.Likeness
 func (c *Campaign) CanTilt(gates []string) bool {
 	return c.TiltBy == "" || slices.ContainsFunc(gates, func(gate string) bool {
 		score, ok := strings.CutPrefix(strings.TrimPrefix(c.TiltBy, "-"), gate+".")
-		return (ok && ValidName(score)) || (c.TiltBy == LikenessGate && gate == LikenessGate)
+		return (ok && sample.ValidName(score)) || (c.TiltBy == LikenessGate && gate == LikenessGate)
 	})
 }
 
@@ -52,8 +53,8 @@ func (c *Campaign) validateTiltBy() error {
 	case c.TiltBy != "" && !c.hasSeveralRounds():
 		return invalid.Errorf("tilt_by", "the campaign has one round, and the first round is never tilted").
 			WithRemedy("use several rounds, such as 4, and no make list")
-	case c.TiltBy != "" && len(c.LearnFrom) == MaxLearned:
-		return invalid.Errorf("learn_from", "with tilt_by, at most %d entries are allowed", MaxLearned-1)
+	case c.TiltBy != "" && len(c.LearnFrom) == evidence.MaxLearned:
+		return invalid.Errorf("learn_from", "with tilt_by, at most %d entries are allowed", evidence.MaxLearned-1)
 	}
 	return nil
 }

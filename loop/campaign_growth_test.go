@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"hone/loop/sample"
 )
 
 // Even rounds share a campaign's samples out exactly, the first ones having what
 // is over.
 func TestEvenRounds(t *testing.T) {
-	for _, c := range []Campaign{{Samples: 18_000, Rounds: 12}, {Samples: 17, Rounds: 5}, {Samples: 5, Rounds: 5}, {Samples: 0, Rounds: 3}, {Samples: MaxQuota - 1, Rounds: 7}} {
+	for _, c := range []Campaign{{Samples: 18_000, Rounds: 12}, {Samples: 17, Rounds: 5}, {Samples: 5, Rounds: 5}, {Samples: 0, Rounds: 3}, {Samples: sample.MaxQuota - 1, Rounds: 7}} {
 		sum := uint64(0)
 		for n := 1; n <= c.Rounds; n++ {
 			each := c.Samples / uint64(c.Rounds)

@@ -6,6 +6,9 @@ import (
 	"strconv"
 
 	"hone/internal/invalid"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/loop/statistics"
 )
 
@@ -69,8 +72,8 @@ func (p *Price) Amount(money float64) string {
 
 // Spend sets Millis and Money to the generator time in made, and its cost. It does not price usage (PerMillion): the
 // leader afterwards raises both to the campaign's meters, in SetSpending.
-func (p *Progress) Spend(c *Campaign, made []Made) {
-	p.Millis = Spent(made)
+func (p *Progress) Spend(c *Campaign, made []evidence.Made) {
+	p.Millis = decide.Spent(made)
 	p.Money = c.Price.Of(p.Millis)
 }
 
@@ -143,7 +146,7 @@ func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, ro
 	if !c.ByMoney {
 		trainingSamples = min(trainingSamples, requested)
 	}
-	roomBelowMaxQuota := MaxQuota - 1 - min(decided, MaxQuota-1)
+	roomBelowMaxQuota := sample.MaxQuota - 1 - min(decided, sample.MaxQuota-1)
 	samples = decided + uint64(min(trainingSamples, float64(roomBelowMaxQuota)))
 	rounds = progress.Round + roundsLeft
 
@@ -194,5 +197,5 @@ func (c *Campaign) Pays(progress *Progress) (samples uint64, ok bool) {
 	evaluation := max(0, float64(c.Rounds)*float64(c.Evaluation.Samples())-float64(progress.Evaluation))
 	// The remaining money, divided by the cost per sample so far, less the outstanding evaluation samples.
 	affordable := (c.Money-progress.Money)/progress.Money*float64(progress.Samples+progress.Evaluation) - evaluation
-	return uint64(min(max(0, affordable), float64(MaxQuota))), true
+	return uint64(min(max(0, affordable), float64(sample.MaxQuota))), true
 }

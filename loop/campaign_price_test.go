@@ -9,7 +9,11 @@ import (
 
 	"pgregory.net/rapid"
 
+	"hone/loop/decide"
+	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 func TestAmount(t *testing.T) {
@@ -29,18 +33,18 @@ func TestAmount(t *testing.T) {
 
 // Rejected attempts are not timed, and are assumed to cost as much as accepted ones.
 func TestSpent(t *testing.T) {
-	for want, made := range map[float64][]Made{
+	for want, made := range map[float64][]evidence.Made{
 		0:    nil,
 		1000: {{Accepted: 10, Millis: 1000}},
 		1500: {{Accepted: 10, Rejected: 5, Millis: 1000}},
 		3400: {{Accepted: 10, Rejected: 5, Millis: 1000}, {Accepted: 10, Millis: 1000}, {Rejected: 9}},
 	} {
-		if got := Spent(made); got != want {
+		if got := decide.Spent(made); got != want {
 			t.Errorf("%+v took %v ms, want %v", made, got, want)
 		}
 	}
 
-	if got := Spent([]Made{{Rejected: 9}}); got != 0 {
+	if got := decide.Spent([]evidence.Made{{Rejected: 9}}); got != 0 {
 		t.Errorf("of what nothing is known: %v ms", got)
 	}
 }
@@ -103,7 +107,7 @@ func TestAfford(t *testing.T) {
 		"the last round was decided": {30, 800, false, Progress{Round: 4, Decided: 800, Samples: 800, Money: 30}, 800, 4, "", Extent{}},
 	} {
 		c := &Campaign{Samples: test.samples, Rounds: 4, Price: Price{GPUHour: 2, Currency: "EUR"}, Money: test.money, ByMoney: test.byMoney,
-			Evaluation: EvaluationPlan{Target: 100}}
+			Evaluation: space.EvaluationPlan{Target: 100}}
 		samples, rounds, why := c.Afford(&test.now, cmp.Or(test.wanted, Extent{test.samples, 4}))
 		if samples != test.want || rounds != test.rounds || !strings.HasPrefix(why, test.why) || (why == "") != (test.why == "") {
 			t.Errorf("%s: %d in %d rounds, as %q; want %d in %d, as %q", name, samples, rounds, why, test.want, test.rounds, test.why)
@@ -119,7 +123,7 @@ func TestAffordable(t *testing.T) {
 		now := Progress{Round: rapid.IntRange(1, 20).Draw(t, "round"), Decided: count.Draw(t, "decided"), Samples: count.Draw(t, "samples"),
 			Evaluation: count.Draw(t, "evaluation"), Money: rapid.Float64Range(0, 1e12).Draw(t, "spent")}
 		c := &Campaign{Rounds: now.Round + rapid.IntRange(1, 20).Draw(t, "left"), Price: Price{GPUHour: 1}, Money: rapid.Float64Range(1e-9, 1e12).Draw(t, "money"),
-			ByMoney: rapid.Bool().Draw(t, "by money"), Evaluation: EvaluationPlan{Target: rapid.Uint64Range(0, 1e6).Draw(t, "target")}}
+			ByMoney: rapid.Bool().Draw(t, "by money"), Evaluation: space.EvaluationPlan{Target: rapid.Uint64Range(0, 1e6).Draw(t, "target")}}
 		c.Samples = now.Decided + uint64(c.Rounds-now.Round) + count.Draw(t, "more")
 		wanted := Extent{c.Samples + count.Draw(t, "cut"), c.Rounds + rapid.IntRange(0, 3).Draw(t, "rounds cut")}
 		samples, rounds, why := c.Afford(&now, wanted)
@@ -131,7 +135,7 @@ func TestAffordable(t *testing.T) {
 		}
 
 		left := rounds - now.Round
-		if samples < now.Decided || samples >= MaxQuota || rounds < now.Round || rounds > wanted.Rounds || samples-now.Decided < uint64(left) || !c.ByMoney && samples > wanted.Samples {
+		if samples < now.Decided || samples >= sample.MaxQuota || rounds < now.Round || rounds > wanted.Rounds || samples-now.Decided < uint64(left) || !c.ByMoney && samples > wanted.Samples {
 			t.Fatalf("%d samples in %d rounds, as %s", samples, rounds, why)
 		}
 		each := now.Money / float64(now.Samples+now.Evaluation)
@@ -152,7 +156,7 @@ func TestAffordable(t *testing.T) {
 func TestGrowingByMoney(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := &Campaign{Rounds: rapid.IntRange(2, 20).Draw(t, "rounds"), Price: Price{GPUHour: 1}, ByMoney: rapid.Bool().Draw(t, "by money"),
-			Money: math.Pow(10, rapid.Float64Range(-3, 9).Draw(t, "money")), Evaluation: EvaluationPlan{Target: rapid.Uint64Range(0, 500).Draw(t, "target")}}
+			Money: math.Pow(10, rapid.Float64Range(-3, 9).Draw(t, "money")), Evaluation: space.EvaluationPlan{Target: rapid.Uint64Range(0, 500).Draw(t, "target")}}
 		c.Samples = uint64(c.Rounds) * rapid.Uint64Range(1, 1e5).Draw(t, "samples")
 		c.FirstSamples = rapid.Uint64Range(1, c.Samples/uint64(c.Rounds)).Draw(t, "first")
 		now, last, cut, wanted := Progress{}, uint64(0), false, Extent{c.Samples, c.Rounds}
@@ -171,7 +175,7 @@ func TestGrowingByMoney(t *testing.T) {
 			now.Samples, now.Evaluation = now.Decided, now.Evaluation+c.Evaluation.Samples()
 			now.Money += float64(next+c.Evaluation.Samples()) * rapid.Float64Range(1e-6, 1).Draw(t, "each")
 			samples, rounds, why := c.Afford(&now, wanted)
-			if rounds < now.Round || samples < now.Decided || samples >= MaxQuota || rounds == now.Round && samples != now.Decided {
+			if rounds < now.Round || samples < now.Decided || samples >= sample.MaxQuota || rounds == now.Round && samples != now.Decided {
 				t.Fatalf("%d samples in %d rounds, with %d in %d decided: %s", samples, rounds, now.Decided, now.Round, why)
 			}
 
@@ -195,7 +199,7 @@ func TestAffordTheLeast(t *testing.T) {
 }
 
 func TestPays(t *testing.T) {
-	c := &Campaign{Samples: 1000, Rounds: 4, Price: Price{GPUHour: 2}, Money: 100, Evaluation: EvaluationPlan{Target: 50}}
+	c := &Campaign{Samples: 1000, Rounds: 4, Price: Price{GPUHour: 2}, Money: 100, Evaluation: space.EvaluationPlan{Target: 50}}
 
 	// 0.1 a sample: 70 are 700 samples, of which 100 are still to be evaluated on.
 	for want, now := range map[uint64]Progress{600: {Samples: 200, Evaluation: 100, Money: 30}, 0: {Samples: 900, Evaluation: 200, Money: 110}} {

@@ -1,6 +1,9 @@
 package loop
 
-import "hone/internal/invalid"
+import (
+	"hone/internal/invalid"
+	"hone/loop/space"
+)
 
 // A campaign may begin with a search: SearchRounds rounds that only serve to find a good mixture. The training datasets
 // of later rounds omit the search's samples.
@@ -36,8 +39,8 @@ func (c *Campaign) validateSearch() error {
 	case c.Money != 0:
 		return invalid.Errorf("search", "the search could spend all the money, and leave none for the training set").
 			WithRemedy("set samples instead of money; until: [{spend: ...}] limits the spending")
-	case c.SearchRounds < 1 || c.SearchRounds >= MaxRounds:
-		return invalid.Errorf("search.rounds", "%d rounds; 1 to %d are allowed", c.SearchRounds, MaxRounds-1)
+	case c.SearchRounds < 1 || c.SearchRounds >= space.MaxRounds:
+		return invalid.Errorf("search.rounds", "%d rounds; 1 to %d are allowed", c.SearchRounds, space.MaxRounds-1)
 	case c.SearchSamples < uint64(c.SearchRounds):
 		return invalid.Errorf("search.samples", "%d samples cannot fill %d rounds", c.SearchSamples, c.SearchRounds).
 			WithRemedy("at least 100 for each round are useful")

@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop/sample"
 )
 
 // Settings are a campaign's generator parameters, such as fidelity: draft. Values are opaque strings that
@@ -44,7 +45,7 @@ func (s Settings) validate() error {
 // checkSetting validates one setting's name and value. field is the path that an error names.
 func checkSetting(field, name, value string) error {
 	switch {
-	case !ValidName(name):
+	case !sample.ValidName(name):
 		return invalid.NotAName(field, name).WithRemedy(invalid.NameRule)
 	case len(value) > maxSettingBytes || !utf8.ValidString(value):
 		return invalid.Errorf(field, "a value of %d bytes", len(value)).

@@ -7,6 +7,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -26,13 +27,13 @@ type SettingsRules []SettingsRule
 const maxSettingsRules = 32
 
 // appliesTo reports whether the rule's split includes the domain. The split evaluation includes probes.
-func (r *SettingsRule) appliesTo(domain Domain) bool {
-	isTrainingRule := r.Split == Train.String()
-	return r.Split == "" || isTrainingRule == (domain == Train)
+func (r *SettingsRule) appliesTo(domain sample.Domain) bool {
+	isTrainingRule := r.Split == sample.Train.String()
+	return r.Split == "" || isTrainingRule == (domain == sample.Train)
 }
 
 // Of returns the settings of a sample with the given scenario. The result may be base itself.
-func (rules SettingsRules) Of(base Settings, domain Domain, codes []Code) Settings {
+func (rules SettingsRules) Of(base Settings, domain sample.Domain, codes []Code) Settings {
 	for i := range rules {
 		if r := &rules[i]; r.appliesTo(domain) && r.Slice.Matches(codes) {
 			// Copy the settings, because the caller's must not change.
@@ -48,7 +49,7 @@ func (rules SettingsRules) Of(base Settings, domain Domain, codes []Code) Settin
 // Within summarises the settings of the samples in one component of a round's mixture. Throughput is measured per
 // summary, because settings affect speed. A setting that varies among the samples lists all its values, as in
 // "draft|final"; the generator's default is "".
-func (rules SettingsRules) Within(base Settings, c *Component) Settings {
+func (rules SettingsRules) Within(base Settings, c *space.Component) Settings {
 	if len(rules) == 0 || c == nil {
 		return base
 	}
@@ -57,7 +58,7 @@ func (rules SettingsRules) Within(base Settings, c *Component) Settings {
 	return rules.summarise(base, func(r *SettingsRule) (some, all bool) {
 		// The rule covers none of the component's samples if, for some factor, their ranges of levels do not overlap.
 		// It covers all of them if the component's fixed levels lie within its slice.
-		disjoint := slices.ContainsFunc(r.Slice, func(p Predicate) bool {
+		disjoint := slices.ContainsFunc(r.Slice, func(p space.Predicate) bool {
 			q := fixed.Of(p.Factor)
 			return q != nil && (q.Last() < p.Level || p.Last() < q.Level)
 		})
@@ -114,7 +115,7 @@ func (rules SettingsRules) validate(s *Space, base Settings) error {
 	for i, r := range rules {
 		field := invalid.Index("settings_for", i)
 		switch {
-		case r.Split != "" && r.Split != Train.String() && r.Split != Evaluation.String():
+		case r.Split != "" && r.Split != sample.Train.String() && r.Split != sample.Evaluation.String():
 			return invalid.Errorf(field+".split", "%q is not a split", r.Split).WithRemedy("train or evaluation")
 		case r.Split == "" && len(r.Slice) == 0:
 			return invalid.Errorf(field, "it has neither a split nor a slice").

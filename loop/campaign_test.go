@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"hone/loop/internal/looptest"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 func goodCampaign() *Campaign {
 	return &Campaign{Name: "c", Space: "shapes", Policy: "p", Generator: "g", Samples: 18_000, Rounds: 12,
-		Evaluation: EvaluationPlan{Target: 1500, Mixture: 1500, Pinned: []Pinned{{Slice: Slice{{Factor: 1, Level: 4}, {Factor: 3, Level: 0}}, Count: 100}}},
+		Evaluation: space.EvaluationPlan{Target: 1500, Mixture: 1500, Pinned: []space.Pinned{{Slice: Slice{{Factor: 1, Level: 4}, {Factor: 3, Level: 0}}, Count: 100}}},
 		LearnFrom:  []LearnFrom{{ModelLine: "m"}}, Gates: []string{"format", "blank"},
 		UnitSize: DefaultUnitSize, MaxAttempts: DefaultMaxAttempts, Advance: AdvanceSealed, Decide: DecideAuto, QuotaBy: "shape"}
 }
@@ -32,10 +34,10 @@ func TestCampaignRefusals(t *testing.T) {
 		"no policy":          {func(c *Campaign) { c.Policy = "" }, "policy"},
 		"no generator":       {func(c *Campaign) { c.Generator = "1x" }, "generator"},
 		"no rounds":          {func(c *Campaign) { c.Rounds = 0 }, "rounds"},
-		"too many rounds":    {func(c *Campaign) { c.Rounds = MaxRounds + 1 }, "rounds"},
-		"2^32 samples":       {func(c *Campaign) { c.Samples = MaxQuota }, "samples"},
+		"too many rounds":    {func(c *Campaign) { c.Rounds = space.MaxRounds + 1 }, "rounds"},
+		"2^32 samples":       {func(c *Campaign) { c.Samples = sample.MaxQuota }, "samples"},
 		"fewer than rounds":  {func(c *Campaign) { c.Samples = 11 }, "samples"},
-		"nothing":            {func(c *Campaign) { c.Samples, c.Evaluation = 0, EvaluationPlan{} }, "samples"},
+		"nothing":            {func(c *Campaign) { c.Samples, c.Evaluation = 0, space.EvaluationPlan{} }, "samples"},
 		"unit of 0":          {func(c *Campaign) { c.UnitSize = 0 }, "unit_size"},
 		"unit of 513":        {func(c *Campaign) { c.UnitSize = 513 }, "unit_size"},
 		"no attempt":         {func(c *Campaign) { c.MaxAttempts = 0 }, "max_attempts"},
@@ -46,9 +48,9 @@ func TestCampaignRefusals(t *testing.T) {
 		"absent quota_by":    {func(c *Campaign) { c.QuotaBy = "occluder_side" }, "quota_by"},
 		"mixture of nothing": {func(c *Campaign) { c.Samples, c.Rounds = 0, 1 }, "evaluation.mixture"},
 		"target too large":   {func(c *Campaign) { c.Evaluation.Target = math.MaxUint64 }, "evaluation.target"},
-		"mixture too large":  {func(c *Campaign) { c.Evaluation.Mixture = MaxQuota }, "evaluation.mixture"},
+		"mixture too large":  {func(c *Campaign) { c.Evaluation.Mixture = sample.MaxQuota }, "evaluation.mixture"},
 		"pinned of 0":        {func(c *Campaign) { c.Evaluation.Pinned[0].Count = 0 }, "evaluation.pinned[0].count"},
-		"pinned too large":   {func(c *Campaign) { c.Evaluation.Pinned[0].Count = MaxQuota }, "evaluation.pinned[0].count"},
+		"pinned too large":   {func(c *Campaign) { c.Evaluation.Pinned[0].Count = sample.MaxQuota }, "evaluation.pinned[0].count"},
 		"pinned nowhere":     {func(c *Campaign) { c.Evaluation.Pinned[0].Slice = nil }, "evaluation.pinned[0].slice"},
 		"pinned impossible":  {func(c *Campaign) { c.Evaluation.Pinned[0].Slice = Slice{{Factor: 5, Level: 0}, {Factor: 6, Level: 0}} }, "evaluation.pinned[0].slice"},
 		"pinned forbidden":   {func(c *Campaign) { c.Evaluation.Pinned[0].Slice = Slice{{Factor: 1, Level: 5}, {Factor: 6, Level: 3}} }, "evaluation.pinned[0].slice"},
@@ -57,8 +59,8 @@ func TestCampaignRefusals(t *testing.T) {
 		}, "evaluation.pinned[0].slice"},
 		"nobody to learn of": {func(c *Campaign) { c.LearnFrom = nil }, "learn_from"},
 		"line without name":  {func(c *Campaign) { c.LearnFrom[0].ModelLine = "" }, "learn_from[0].model_line"},
-		"probe too large":    {func(c *Campaign) { c.Evaluation.Probe = MaxQuota }, "evaluation.probe"},
-		"probe and target":   {func(c *Campaign) { c.Evaluation.Target, c.Evaluation.Probe = MaxQuota-1, 1 }, "evaluation.probe"},
+		"probe too large":    {func(c *Campaign) { c.Evaluation.Probe = sample.MaxQuota }, "evaluation.probe"},
+		"probe and target":   {func(c *Campaign) { c.Evaluation.Target, c.Evaluation.Probe = sample.MaxQuota-1, 1 }, "evaluation.probe"},
 		"probe of nothing":   {func(c *Campaign) { c.Evaluation.Probe, c.Rounds, c.LearnFrom = 5, 1, nil }, "evaluation.probe"},
 		"same twice":         {func(c *Campaign) { c.LearnFrom = append(c.LearnFrom, c.LearnFrom[0]) }, "learn_from[1]"},
 		"65 to learn from":   {func(c *Campaign) { c.LearnFrom = make([]LearnFrom, 65) }, "learn_from"},
@@ -75,14 +77,14 @@ func TestCampaignRefusals(t *testing.T) {
 		}
 	}
 	exam := &Campaign{Name: "exam", Space: "shapes", Policy: "p", Generator: "g", Rounds: 1, UnitSize: 1, MaxAttempts: 1,
-		Advance: AdvanceSealed, Decide: DecideAuto, Evaluation: EvaluationPlan{Pinned: []Pinned{{Slice: Slice{{Factor: 1, Level: 4}, {Factor: 3, Level: 0}}, Count: 400}}}}
+		Advance: AdvanceSealed, Decide: DecideAuto, Evaluation: space.EvaluationPlan{Pinned: []space.Pinned{{Slice: Slice{{Factor: 1, Level: 4}, {Factor: 3, Level: 0}}, Count: 400}}}}
 	if err := exam.Validate(s); err != nil {
 		t.Errorf("a campaign of evaluation alone: %v", err)
 	}
 
 	// A space that declares its tasks knows which there can be outcomes of.
 	tasks := *s
-	tasks.Tasks = []Task{{Name: "classify", Metrics: []Metric{{Name: "margin", Better: Higher}}}}
+	tasks.Tasks = []space.Task{{Name: "classify", Metrics: []space.Metric{{Name: "margin", Better: space.Higher}}}}
 	for task, ok := range map[string]bool{"": true, "classify": true, "detect": false} {
 		c := goodCampaign()
 		c.LearnFrom[0].Task = task
@@ -91,7 +93,7 @@ func TestCampaignRefusals(t *testing.T) {
 			t.Errorf("task %q: %v", task, err)
 		}
 	}
-	tasks.Tasks = append(slices.Clone(tasks.Tasks), Task{Name: "pose", Metrics: []Metric{{Name: "angle", Better: Lower}}})
+	tasks.Tasks = append(slices.Clone(tasks.Tasks), space.Task{Name: "pose", Metrics: []space.Metric{{Name: "angle", Better: space.Lower}}})
 	for _, x := range []struct {
 		task, metric, remedy string
 	}{

@@ -8,7 +8,9 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop/evidence"
 	"hone/loop/internal/display"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )
@@ -167,13 +169,13 @@ type ProgressLine struct {
 	Versions []VersionProgress
 	// Slices holds the newest version's failure rate on each condition's slice, keyed by the condition's
 	// index.
-	Slices map[int]Proportion
+	Slices map[int]evidence.Proportion
 }
 
 // VersionProgress is a model version's failure rate in deployment, and the number of training samples when it
 // was sealed.
 type VersionProgress struct {
-	Proportion
+	evidence.Proportion
 	Samples uint64
 }
 
@@ -255,7 +257,7 @@ func (g *UntilGain) stopReason(price *Price, progress *Progress) string {
 			return ""
 		}
 
-		extraSamples = uint64(min(planned/spent*float64(progress.Samples), float64(MaxQuota)))
+		extraSamples = uint64(min(planned/spent*float64(progress.Samples), float64(sample.MaxQuota)))
 		investment = fmt.Sprintf("%.3g GPU hours more (%d samples)", g.GPUHours, extraSamples)
 		if g.Money > 0 {
 			investment = fmt.Sprintf("%s more (%d samples)", price.Amount(g.Money), extraSamples)
@@ -315,9 +317,9 @@ func (p *UntilPlateau) stopReason(progress *Progress) string {
 }
 
 // standardError is the standard error of the difference of two failure rates.
-func standardError(a, b Proportion) float64 {
+func standardError(a, b evidence.Proportion) float64 {
 	variance := 0.0
-	for _, p := range []Proportion{a, b} {
+	for _, p := range []evidence.Proportion{a, b} {
 		if p.Effective <= 0 {
 			return math.Inf(1)
 		}

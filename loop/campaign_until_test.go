@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 )
 
@@ -46,18 +47,18 @@ func TestUntilReached(t *testing.T) {
 	line := func(n float64, rates ...float64) ProgressLine {
 		l := ProgressLine{Name: "m"}
 		for i, r := range rates {
-			l.Versions = append(l.Versions, VersionProgress{Proportion{Rate: r, Effective: n}, uint64(1500 * (i + 1))})
+			l.Versions = append(l.Versions, VersionProgress{evidence.Proportion{Rate: r, Effective: n}, uint64(1500 * (i + 1))})
 		}
 		return l
 	}
 	slices := func(rate, n float64) ProgressLine {
 		l := line(2000, .2)
-		l.Slices = map[int]Proportion{0: {Rate: rate, Effective: n}}
+		l.Slices = map[int]evidence.Proportion{0: {Rate: rate, Effective: n}}
 		return l
 	}
 
 	gap := line(2000, .3, 0, .2, .201, .15)
-	gap.Versions[1].Proportion = Proportion{} // had no outcome
+	gap.Versions[1].Proportion = evidence.Proportion{} // had no outcome
 	low := looptest.Slice(t, s, "light", "low")
 
 	failure := Until{Failure: &UntilFailure{Slice: low, AtMost: .05, Confidence: .95}}

@@ -1,5 +1,10 @@
 package loop
 
+import (
+	"hone/loop/sample"
+	"hone/loop/space"
+)
+
 // The catalogue is a replicated log of changes to the rows in the lake (the object store). Most changes add
 // a part, which is an immutable Parquet file. A change's position in the log is its sequence. Each node applies the
 // changes in order to its view, a set of local SQL tables. Numbers such as C20 refer to docs/rules.md.
@@ -139,7 +144,7 @@ type DecidedRound struct {
 	Models []EvidenceModel `json:"models,omitempty"`
 	// Budget is the budget that the round was decided with. It is nil for rounds from releases that did not
 	// store it: see BudgetOf.
-	Budget *Budget `json:"budget,omitempty"`
+	Budget *space.Budget `json:"budget,omitempty"`
 	// Build and Architecture identify the binary that decided the round; they are empty if Budget is nil. A
 	// replay must be byte-identical only with the same build on the same architecture (I4).
 	Build        string `json:"build,omitempty"`
@@ -149,15 +154,15 @@ type DecidedRound struct {
 // BudgetOf returns the budget that the round was decided with. If it was not stored, BudgetOf reconstructs it
 // from the round's quotas, which sum to the request, and from settings of the campaign that no amendment
 // changes.
-func (d *DecidedRound) BudgetOf(c *Campaign) Budget {
+func (d *DecidedRound) BudgetOf(c *Campaign) space.Budget {
 	if d.Budget != nil {
 		return *d.Budget
 	}
 
-	return Budget{
+	return space.Budget{
 		Campaign:   c.Name,
 		Number:     d.Round.Number,
-		Train:      d.Round.Quota(Train),
+		Train:      d.Round.Quota(sample.Train),
 		Evaluation: c.Evaluation,
 		QuotaBy:    c.QuotaBy,
 		Make:       c.Make,

@@ -1,5 +1,10 @@
 package loop
 
+import (
+	"hone/loop/evidence"
+	"hone/loop/sample"
+)
+
 // This file defines the rows that describe samples, and the queries that read them. A pack is a tar of samples' bytes,
 // and a part is a Parquet file of rows. Both are objects in the lake. The catalogue is the log that lists the parts, a
 // sequence is a position in that log, and a view is a node's SQL tables as of some sequence.
@@ -46,7 +51,7 @@ type SampleRow struct {
 	Content Digest
 	// Example and Origin are set only for an imported sample: its name in the import, and whether it is real.
 	Example string
-	Origin  Origin
+	Origin  evidence.Origin
 	// Values holds an imported sample's exact values of numeric factors, which a fraction only approximates,
 	// and NaN for other factors. It is nil for a generated sample.
 	Values []float64
@@ -85,7 +90,7 @@ type ManifestRow struct {
 type Selection struct {
 	Space    string
 	Campaign string
-	Domain   Domain
+	Domain   sample.Domain
 	// FirstRound and LastRound are both included.
 	FirstRound, LastRound int
 	// AtLeast is the sequence that the view must have reached.

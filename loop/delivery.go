@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"hone/internal/invalid"
+	"hone/loop/sample"
 )
 
 // This file defines the messages between a worker and the leader, in the order of their use:
@@ -238,10 +239,10 @@ func (d *Delivery) Validate() error {
 		}
 
 		lacksBytes := s.Length <= 0 && s.Error == ""
-		if s.Offset < end || lacksBytes || s.Length > MaxSampleBytes {
+		if s.Offset < end || lacksBytes || s.Length > sample.MaxSampleBytes {
 			return invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d are out of order or out of bounds",
 				s.Offset, s.Length).
-				WithRemedy("samples must be consecutive and have 1 to %d bytes", MaxSampleBytes)
+				WithRemedy("samples must be consecutive and have 1 to %d bytes", sample.MaxSampleBytes)
 		}
 		end = s.Offset + s.Length
 	}

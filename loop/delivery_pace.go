@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hone/internal/invalid"
+	"hone/loop/sample"
 )
 
 // Pace is a worker's recent throughput for one generator with particular settings. A worker sends its paces when it
@@ -31,7 +32,7 @@ const (
 
 // Validate rejects an invalid generator name, invalid settings and implausible measurements.
 func (p *Pace) Validate() error {
-	if !ValidName(p.Generator) {
+	if !sample.ValidName(p.Generator) {
 		return invalid.NotAName("generator", p.Generator)
 	}
 

@@ -1,6 +1,9 @@
 package loop
 
-import "hone/internal/invalid"
+import (
+	"hone/internal/invalid"
+	"hone/loop/sample"
+)
 
 // Pool is a group of machines with the same price and preemption rate, such as spot instances of one type.
 type Pool struct {
@@ -20,7 +23,7 @@ func (p *Pool) Validate() error {
 	switch {
 	case *p == Pool{}:
 		return nil
-	case !ValidName(p.Name):
+	case !sample.ValidName(p.Name):
 		return invalid.NotAName("pool", p.Name).WithRemedy(invalid.NameRule)
 	case !(p.Price >= 0 && p.Price <= maxPrice):
 		return invalid.Errorf("price", "%v is not a valid hourly price", p.Price).WithRemedy("0 to %g", maxPrice)

@@ -2,11 +2,11 @@
 // model's failures and the deployment distribution, it decides which samples to
 // generate next.
 //
-// A [Space] defines the factors that may vary. A [Policy] defines how evidence becomes a
-// mixture of samples. [Decide] turns (space, policy, previous round, evidence, budget, seed)
-// into a [Round]: a mixture with an exact number of samples for each component. A [Sampler]
+// A [Space] defines the factors that may vary. A [decide.Policy] defines how evidence becomes a
+// mixture of samples. [decide.Decide] turns (space, policy, previous round, evidence, budget, seed)
+// into a [Round]: a mixture with an exact number of samples for each component. A [space.Sampler]
 // expands (domain, component, index) into a [Scenario] on any machine, without
-// coordination and with integer arithmetic only. [SampleSeed] is the random seed of one
+// coordination and with integer arithmetic only. [sample.SampleSeed] is the random seed of one
 // attempt to generate that scenario.
 //
 //	outcomes, scores
@@ -15,13 +15,13 @@
 //	previous Round ───────┘                 └──▶ density q, importance weight w
 //
 // Outcomes decide which slices are boosted and which real failures are replayed. Sample
-// scores decide the [Tilt] of the base.
+// scores decide the [space.Tilt] of the base.
 //
-// [Rows] holds outcomes outside any campaign, such as a user's own table. Its method Survey
+// [evidence.Rows] holds outcomes outside any campaign, such as a user's own table. Its method Survey
 // runs slice discovery on them, with the same statistical tests as Decide.
 //
 // An objective is one entry of a campaign's learn_from list: a model line's performance
-// on a task, by a metric ([LearnFrom], [Learned]).
+// on a task, by a metric ([LearnFrom], [evidence.Learned]).
 //
 // The catalogue is the replicated list of changes to the stored rows ([Change]), and a sequence is a position in it. A
 // view is a node's SQL tables, built by applying the changes in order. docs/glossary.md defines the other terms, and
@@ -51,12 +51,7 @@
 //   - [hone/loop/internal/display]: formatting for messages and explanations
 //   - [hone/loop/internal/looptest]: fixtures for tests
 //
-// Programs import only this package. The files alias_*.go give it the subpackages' public names: an alias for
-// each type, a constant for each constant and a wrapper for each function. The other exported names of the
-// subpackages serve the packages above them, and have no compatibility guarantee.
-//
-// A released type can move to another package if an alias stays here. An alias has all exported methods and
-// fields of its type, so the subpackages export their helpers as functions, not as methods of such types.
+// The file aliases.go gives this package the twelve most used types of the subpackages.
 //
 // # Files
 //

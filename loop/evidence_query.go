@@ -1,5 +1,7 @@
 package loop
 
+import "hone/loop/sample"
+
 // This file defines the query that reads a decision's evidence from a view (see catalogue_change.go). A model line is
 // a series of versions of one model. A version is sealed once all its outcomes have been posted.
 
@@ -46,7 +48,7 @@ type EvidenceQuery struct {
 // Sliced says which slice the samples of a round's component belong to.
 type Sliced struct {
 	Round     int
-	Domain    Domain
+	Domain    sample.Domain
 	Component int
 	Slice     Slice
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"hone/loop/evidence"
 	"hone/loop/internal/display"
 )
 
@@ -38,7 +39,7 @@ type Forecast struct {
 	// decrease. Gain is never negative, because the fitted curve never rises. Best is the rate after
 	// BestSamples more samples, which determines Outlook. All are 90 % credible intervals, and zero if Enough
 	// is false.
-	Now, Then, Gain, Best Interval
+	Now, Then, Gain, Best evidence.Interval
 	More                  uint64
 	// Enough says whether there is enough evidence for a curve.
 	Enough bool

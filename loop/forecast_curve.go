@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/loop/evidence"
 )
 
 // This file fits a learning curve: a failure rate that falls with the number n of training samples, as a power law,
@@ -237,7 +238,7 @@ func (c *curve) probability(predicate func(r, floor, b float64) bool) float64 {
 const bins = 2000
 
 // credibleInterval returns the posterior mean of a function of the parameters, with its central 90 % interval.
-func (c *curve) credibleInterval(f func(r, floor, b float64) float64) Interval {
+func (c *curve) credibleInterval(f func(r, floor, b float64) float64) evidence.Interval {
 	mean := 0.0
 	lowest := math.Inf(1)
 	highest := math.Inf(-1)
@@ -256,7 +257,7 @@ func (c *curve) credibleInterval(f func(r, floor, b float64) float64) Interval {
 	})
 
 	const tail = .05
-	out := Interval{Expected: mean, Upper: highest}
+	out := evidence.Interval{Expected: mean, Upper: highest}
 	sum := 0.0
 	lowerFound := false
 	for i, w := range histogram {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/tests/long"
 )
@@ -137,7 +138,7 @@ func TestForecastTooLittle(t *testing.T) {
 		"no sample ever":     {point(0, 500, 300), point(0, 500, 310), point(0, 500, 280)},
 		"more than all fail": {point(100, 10, 11), point(200, 10, 11), point(300, -1, 0)},
 	} {
-		if f := Extrapolate(points, 100); f.Enough || f.Outlook != Unclear || f.Gain != (Interval{}) {
+		if f := Extrapolate(points, 100); f.Enough || f.Outlook != Unclear || f.Gain != (evidence.Interval{}) {
 			t.Errorf("%s: %+v", name, f)
 		}
 	}
@@ -151,7 +152,7 @@ func FuzzExtrapolate(f *testing.F) {
 	f.Fuzz(func(t *testing.T, n1, n2, n3 uint64, rows, k1, k2 int64, more uint64) {
 		points := []CurvePoint{{n1, rows, rows, k1}, {n2, rows, rows, k2}, {n3, rows, rows / 2, k1}, {n3, 50, 50, 7}}
 		forecast := Extrapolate(points, more)
-		for _, i := range []Interval{forecast.Now, forecast.Then, forecast.Gain, forecast.Best} {
+		for _, i := range []evidence.Interval{forecast.Now, forecast.Then, forecast.Gain, forecast.Best} {
 			if !(0 <= i.Lower && i.Lower <= i.Expected && i.Expected <= i.Upper && i.Upper <= 1) {
 				t.Fatalf("%+v of %+v", forecast, points)
 			}

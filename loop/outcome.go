@@ -3,6 +3,8 @@ package loop
 import (
 	"math"
 
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -42,8 +44,8 @@ type Outcome struct {
 	// space declares no metrics.
 	Metrics []float64
 	// Origin says whether the example is real or synthetic, and Source which distribution it was drawn from.
-	Origin Origin
-	Source Source
+	Origin evidence.Origin
+	Source space.Source
 	// Weight is the importance weight w = π/q of the evaluated sample. It is 0 if the weight is unknown or
 	// the example is not a sample.
 	Weight float64
@@ -231,7 +233,7 @@ var OutcomeColumns = []OutcomeColumn{
 		Type: OutcomeText,
 		Doc:  "Whether the example is real or synthetic. Defaults to synthetic for a sample that Hone generated, and to real otherwise.",
 		Get:  func(_ *Post, o *Outcome) OutcomeValue { return textValue(string(o.Origin)) },
-		Set:  func(o *Outcome, v OutcomeValue) { o.Origin = Origin(v.Text) },
+		Set:  func(o *Outcome, v OutcomeValue) { o.Origin = evidence.Origin(v.Text) },
 	},
 	{
 		Name:     "source",
@@ -265,10 +267,10 @@ var OutcomeColumns = []OutcomeColumn{
 		Optional: true,
 		Doc:      "The model's loss, to six decimals.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue {
-			return OutcomeValue{Number: float64(o.Loss) / MicroUnits, Known: o.HasLoss}
+			return OutcomeValue{Number: float64(o.Loss) / evidence.MicroUnits, Known: o.HasLoss}
 		},
 		Set: func(o *Outcome, v OutcomeValue) {
-			o.Loss = int64(math.RoundToEven(v.Number * MicroUnits))
+			o.Loss = int64(math.RoundToEven(v.Number * evidence.MicroUnits))
 			o.HasLoss = true
 		},
 	},
@@ -398,4 +400,4 @@ func getGroup(_ *Post, o *Outcome) OutcomeValue     { return textValue(o.Group) 
 func setGroup(o *Outcome, v OutcomeValue)           { o.Group = v.Text }
 
 // setSample leaves Sample zero if the text is not a digest. Package ingest reports that to the client.
-func setSample(o *Outcome, v OutcomeValue) { o.Sample, _ = ParseDigest(v.Text) }
+func setSample(o *Outcome, v OutcomeValue) { o.Sample, _ = sample.ParseDigest(v.Text) }

@@ -5,6 +5,10 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // Post holds the metadata shared by all rows of one ingestion request, in which a client reports how a model did on
@@ -27,18 +31,18 @@ type Resolved struct {
 	// SpaceVersion is the version of the space that encodes Scenario.
 	SpaceVersion int
 	Scenario     Scenario
-	Domain       Domain
+	Domain       sample.Domain
 	// Source is the source of the sample's evaluation component. It is empty for a training sample, whose
 	// outcomes are reported but do not affect decisions. Imported evaluation samples count as drawn from the
 	// target.
-	Source Source
+	Source space.Source
 	// Weight is the sample's importance weight w = π/q: its density in deployment over the one it was drawn with.
 	Weight float64
 	// Digest identifies the sample's content. Example and Origin come from the import; a generated sample has
 	// no Example and is synthetic.
 	Digest  Digest
 	Example string
-	Origin  Origin
+	Origin  evidence.Origin
 	// Values holds the values of numeric factors, and NaN for other factors. It is nil if the scenario's
 	// fractions, its positions inside the bins, determine the values.
 	Values []float64

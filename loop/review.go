@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hone/internal/invalid"
+	"hone/loop/sample"
 )
 
 // This file defines the data of manual review, in which a user inspects samples that a gate (an automatic quality
@@ -39,7 +40,7 @@ func ParseKey(key string) (Name, error) {
 	_, err := fmt.Sscanf(key, "r%d-%c%d-i%d-a%d", &n.Round, &initial, &n.Component, &n.Index, &n.Attempt)
 	inRange := min(n.Round-1, n.Component, n.Attempt) >= 0 // rounds count from 1, the others from 0
 	if err == nil && inRange {
-		for _, domain := range []Domain{Train, Probe, Evaluation} {
+		for _, domain := range []sample.Domain{sample.Train, sample.Probe, sample.Evaluation} {
 			n.Domain = domain
 			if n.Key() == key {
 				return n, nil

@@ -1,9 +1,13 @@
 package loop
 
-import "testing"
+import (
+	"testing"
+
+	"hone/loop/sample"
+)
 
 func TestParseKeyAcceptsOnlyWhatKeyWrites(t *testing.T) {
-	for _, name := range []Name{{Round: 1}, {Domain: Evaluation, Round: 12, Component: 3, Index: 1 << 40, Attempt: 7}, {Domain: Probe, Round: 2}} {
+	for _, name := range []Name{{Round: 1}, {Domain: sample.Evaluation, Round: 12, Component: 3, Index: 1 << 40, Attempt: 7}, {Domain: sample.Probe, Round: 2}} {
 		if got, err := ParseKey(name.Key()); got != name || err != nil {
 			t.Errorf("%s is read as %+v: %v", name.Key(), got, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	loopsample "hone/loop/sample"
+	"hone/loop/space"
 	"hone/program/placeholder"
 )
 
@@ -241,7 +242,7 @@ func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Findin
 func CheckMaker(ctx context.Context, m Maker, space *loop.Space) ([]Finding, error) {
 	x := newChecker(ctx)
 	d := m.Describe()
-	if loop.ValidName(d.Name) && d.Version != "" {
+	if loopsample.ValidName(d.Name) && d.Version != "" {
 		x.pass(checkDescribes,
 			"a name and a version", fmt.Sprintf("%s@%s, deterministic %v", d.Name, d.Version, d.Deterministic))
 	} else {
@@ -304,12 +305,12 @@ func CheckSpace() *loop.Space {
 		Factors: []loop.Factor{
 			{
 				Name:   "light",
-				Kind:   loop.Categorical,
+				Kind:   space.Categorical,
 				Levels: []loop.Level{{Name: "low", Target: 0.3}, {Name: "day", Target: 0.7}},
 			},
 			{
 				Name: "distance",
-				Kind: loop.Numeric,
+				Kind: space.Numeric,
 				Levels: []loop.Level{
 					{Name: "[0,5)", Target: 0.5, High: 5},
 					{Name: "[5,10)", Target: 0.5, Low: 5, High: 10},
@@ -317,22 +318,22 @@ func CheckSpace() *loop.Space {
 			},
 			{
 				Name:   "glove",
-				Kind:   loop.Categorical,
+				Kind:   space.Categorical,
 				Levels: []loop.Level{{Name: "no", Target: 0.5}, {Name: "yes", Target: 0.5}},
 			},
 			{
 				Name:   "glove_colour",
-				Kind:   loop.Categorical,
-				When:   &loop.LevelSet{Factor: 2, Levels: []int{1}}, // glove is yes
+				Kind:   space.Categorical,
+				When:   &space.LevelSet{Factor: 2, Levels: []int{1}}, // glove is yes
 				Levels: []loop.Level{{Name: "blue", Target: 0.5}, {Name: "orange", Target: 0.5}},
 			},
 		},
 		// visible is no if light is low, and otherwise yes.
-		Derived: []loop.Derived{{
+		Derived: []space.Derived{{
 			Name:      "visible",
 			Levels:    []string{"no", "yes"},
 			Otherwise: 1,
-			Rules:     []loop.DerivedRule{{When: []loop.LevelSet{{Factor: 0, Levels: []int{0}}}, Level: 0}},
+			Rules:     []space.DerivedRule{{When: []space.LevelSet{{Factor: 0, Levels: []int{0}}}, Level: 0}},
 		}},
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	spaces "hone/loop/space"
 	"hone/media/annotation"
 	"hone/media/mediafile"
@@ -44,7 +45,7 @@ func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 	}
 
 	err := m.Make(x.ctx, u, func(index uint64, members []loop.Member) error {
-		digest, err := loop.SampleDigest(members)
+		digest, err := loopsample.SampleDigest(members)
 		if err != nil {
 			return RuleFiles.violated("members with names", err.Error())
 		}
@@ -281,7 +282,7 @@ func drawTestUnit(space *loop.Space) (u Unit, absent bool, err error) {
 			continue
 		}
 
-		isAbsent := func(s loop.Scenario) bool { return s.Codes[f] == loop.Absent }
+		isAbsent := func(s loop.Scenario) bool { return s.Codes[f] == spaces.Absent }
 		absentAt := slices.IndexFunc(drawn, isAbsent)
 		presentAt := slices.IndexFunc(drawn, func(s loop.Scenario) bool { return !isAbsent(s) })
 		if absentAt >= 0 && presentAt >= 0 {
@@ -294,7 +295,7 @@ func drawTestUnit(space *loop.Space) (u Unit, absent bool, err error) {
 
 	unitID := loop.Unit{
 		Campaign: "check",
-		Domain:   loop.Train,
+		Domain:   loopsample.Train,
 		Round:    1,
 		First:    testFirstIndex,
 		Count:    testUnitSize,
@@ -305,7 +306,7 @@ func drawTestUnit(space *loop.Space) (u Unit, absent bool, err error) {
 		u.Samples = append(u.Samples, Sample{
 			Index:    name.Index,
 			Scenario: drawn[i],
-			Seed:     loop.SampleSeed(testSeed, name),
+			Seed:     loopsample.SampleSeed(testSeed, name),
 		})
 	}
 
@@ -322,7 +323,7 @@ func reversed(u Unit) Unit {
 func reseeded(u Unit) Unit {
 	u.Samples = slices.Clone(u.Samples)
 	for i := range u.Samples {
-		u.Samples[i].Seed = loop.SampleSeed(testSeed, loop.Name{Round: 1, Index: u.Samples[i].Index, Attempt: 1})
+		u.Samples[i].Seed = loopsample.SampleSeed(testSeed, loop.Name{Round: 1, Index: u.Samples[i].Index, Attempt: 1})
 	}
 	return u
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // extensions is the value of HONE_EXTENSIONS: the optional parts of the protocol that this build accepts.
@@ -120,7 +121,7 @@ func validateUsage(amounts loop.Usage) error {
 		return err
 	}
 	for name := range amounts {
-		if !loop.ValidName(name) {
+		if !loopsample.ValidName(name) {
 			return fmt.Errorf("%s is too long for a name", quoted(name))
 		}
 	}

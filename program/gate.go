@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // Gate is a program that judges samples.
@@ -72,7 +73,7 @@ func (g *Gate) Slots() int { return g.pool.o.Processes * max(1, g.Concurrency())
 func (g *Gate) Concurrency() int { return g.pool.description.Concurrency }
 
 // Batch returns the maximum number of samples in one message: what the program declares, or else 1.
-func (g *Gate) Batch() int { return min(max(1, g.pool.description.Batch), loop.MaxUnit) }
+func (g *Gate) Batch() int { return min(max(1, g.pool.description.Batch), loopsample.MaxUnit) }
 
 // Judge has a process judge one sample. The reason is valid UTF-8; scores are finite and sorted by name. An error
 // means that there is no verdict; it is a *ProtocolViolation if the program is at fault, and omits the gate's name,

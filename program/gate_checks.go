@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // Check is a score that Hone calibrates: it derives the score's threshold from the samples of the gate's reference
@@ -43,7 +44,7 @@ func (d *description) validateChecks() error {
 		if c.Name == "review" || slices.Contains(names[:i], c.Name) {
 			return violation(`distinct names in checks, other than "review"`, quoted(c.Name))
 		}
-		if c.Flag != "" && (!loop.ValidName(c.Flag) || slices.Contains(d.Scores, c.Flag)) {
+		if c.Flag != "" && (!loopsample.ValidName(c.Flag) || slices.Contains(d.Scores, c.Flag)) {
 			return violation("a flag that is a name, and not that of a score", quoted(c.Flag))
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // This file passes a campaign's parameters to a gate program. A parameter of type dataset is called a reference, such
@@ -192,7 +193,7 @@ func validateParameters(declared []loop.GateParameter) error {
 	}
 
 	for i, p := range declared {
-		if !loop.ValidName(p.Name) ||
+		if !loopsample.ValidName(p.Name) ||
 			slices.ContainsFunc(declared[:i], func(q loop.GateParameter) bool { return q.Name == p.Name }) {
 			return violation("distinct names in parameters", quoted(p.Name))
 		}

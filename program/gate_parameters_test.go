@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // recordingGate opens a gate that declares parameters, accepts everything, and appends each request to a file.
@@ -35,7 +36,7 @@ func TestGateGetsParametersAndReferences(t *testing.T) {
 	}
 
 	imported := specimenOf("real")
-	imported.Scenario.Codes[0] = loop.Unknown
+	imported.Scenario.Codes[0] = space.Unknown
 	downloads, failure := 0, errors.New("the server is down")
 	samples := func(string) iter.Seq2[TestSample, error] {
 		return func(yield func(TestSample, error) bool) {

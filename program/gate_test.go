@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
 func specimenOf(text string) TestSample {
-	return TestSample{Space: world(), Index: 1 << 31, Scenario: loop.Scenario{Codes: []loop.Code{0, 1, 0, loop.Absent}, Fractions: make([]uint32, 4)},
+	return TestSample{Space: world(), Index: 1 << 31, Scenario: loop.Scenario{Codes: []loop.Code{0, 1, 0, space.Absent}, Fractions: make([]uint32, 4)},
 		Members: []loop.Member{{Ext: "a.txt", Bytes: []byte(text)}, {Ext: "b.txt"}}}
 }
 

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -26,12 +27,12 @@ import (
 // world is a space with every kind of factor.
 func world() *loop.Space {
 	return &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Categorical, Levels: []loop.Level{{Name: "low", Target: 0.5}, {Name: "day <1>", Target: 0.5}}},
-		{Name: "distance", Kind: loop.Numeric, Levels: []loop.Level{{Name: "[0,5)", Target: 0.5, High: 5}, {Name: "[5,10)", Target: 0.5, Low: 5, High: 10}}},
-		{Name: "glove", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "no", Target: 0.5}, {Name: "yes", Target: 0.5}}},
-		{Name: "glove_colour", Kind: loop.Categorical, Levels: []loop.Level{{Name: "blue", Target: 1}}, When: &loop.LevelSet{Factor: 2, Levels: []int{1}}},
-	}, Derived: []loop.Derived{{Name: "visible", Levels: []string{"no", "yes"}, Otherwise: 1,
-		Rules: []loop.DerivedRule{{When: []loop.LevelSet{{Factor: 0, Levels: []int{0}}}, Level: 0}}}}}
+		{Name: "light", Kind: space.Categorical, Levels: []loop.Level{{Name: "low", Target: 0.5}, {Name: "day <1>", Target: 0.5}}},
+		{Name: "distance", Kind: space.Numeric, Levels: []loop.Level{{Name: "[0,5)", Target: 0.5, High: 5}, {Name: "[5,10)", Target: 0.5, Low: 5, High: 10}}},
+		{Name: "glove", Kind: space.Ordinal, Levels: []loop.Level{{Name: "no", Target: 0.5}, {Name: "yes", Target: 0.5}}},
+		{Name: "glove_colour", Kind: space.Categorical, Levels: []loop.Level{{Name: "blue", Target: 1}}, When: &space.LevelSet{Factor: 2, Levels: []int{1}}},
+	}, Derived: []space.Derived{{Name: "visible", Levels: []string{"no", "yes"}, Otherwise: 1,
+		Rules: []space.DerivedRule{{When: []space.LevelSet{{Factor: 0, Levels: []int{0}}}, Level: 0}}}}}
 }
 
 func someUnit(first uint64, count int) Unit {
@@ -39,7 +40,7 @@ func someUnit(first uint64, count int) Unit {
 	for i := range uint64(count) {
 		s := Sample{Index: first + i, Seed: 1<<63 + first + i, Scenario: loop.Scenario{Codes: []loop.Code{0, 1, 1, 0}, Fractions: []uint32{0, 1 << 31, 0, 0}}}
 		if i%2 == 1 {
-			s.Scenario.Codes = []loop.Code{1, 0, 0, loop.Absent}
+			s.Scenario.Codes = []loop.Code{1, 0, 0, space.Absent}
 		}
 		u.Samples = append(u.Samples, s)
 	}

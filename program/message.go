@@ -15,6 +15,8 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	loopsample "hone/loop/sample"
+	"hone/loop/space"
 	"hone/loop/statistics"
 )
 
@@ -159,10 +161,10 @@ func conditionsOf(s *loop.Space, scenario loop.Scenario) (conditions, error) {
 	for f := range s.Factors {
 		code := scenario.Codes[f]
 		name := s.Factors[f].Name
-		if code == loop.Absent {
+		if code == space.Absent {
 			continue
 		}
-		if code == loop.Unknown { // only in imported samples
+		if code == space.Unknown { // only in imported samples
 			c.Scenario[name] = nil
 			continue
 		}
@@ -268,8 +270,8 @@ func (d *description) validate() error {
 	case d.Version == "" || len(d.Version) > maxVersion:
 		return RuleDescription.violated(fmt.Sprintf("a version of 1 to %d bytes", maxVersion), quoted(d.Version)).
 			withRemedy(`name the code and whatever it loads, e.g. "2.1"`)
-	case len(d.Outputs) > loop.MaxMembers:
-		return RuleDescription.tooMany("outputs", len(d.Outputs), loop.MaxMembers)
+	case len(d.Outputs) > loopsample.MaxMembers:
+		return RuleDescription.tooMany("outputs", len(d.Outputs), loopsample.MaxMembers)
 	case d.Concurrency < 0 || d.Concurrency > maxConcurrency:
 		expected := fmt.Sprintf("a concurrency of at most %d", maxConcurrency)
 		return RuleDescription.violated(expected, strconv.Itoa(d.Concurrency)).withRemedy("run more processes instead")
@@ -301,7 +303,7 @@ func (d *description) validate() error {
 	}
 
 	for _, name := range d.Scores {
-		if !loop.ValidName(name) {
+		if !loopsample.ValidName(name) {
 			return RuleDescription.violated("names in scores", quoted(name)).withRemedy(invalid.NameRule)
 		}
 	}
@@ -326,7 +328,7 @@ func (s *sample) validate() error {
 // checkMember validates the name of a member, one of a sample's files. It hashes an empty member of that name, because
 // the digest rejects invalid names.
 func checkMember(name string) error {
-	_, err := loop.SampleDigest([]loop.Member{{Ext: name}})
+	_, err := loopsample.SampleDigest([]loop.Member{{Ext: name}})
 	return err
 }
 
@@ -349,7 +351,7 @@ func (v *verdict) decode() (accepted bool, reason string, scores []loop.Score, e
 
 	for _, name := range lists.SortedKeys(v.Scores) {
 		value := v.Scores[name]
-		if !loop.ValidName(name) || !statistics.Finite(value) {
+		if !loopsample.ValidName(name) || !statistics.Finite(value) {
 			return violation("finite scores with names", fmt.Sprintf("%s = %v", quoted(name), value), invalid.NameRule)
 		}
 		scores = append(scores, loop.Score{Name: name, Value: value})

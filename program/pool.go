@@ -14,7 +14,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/wait"
-	"hone/loop"
+	loopsample "hone/loop/sample"
 	"hone/program/child"
 )
 
@@ -139,7 +139,7 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler)).With("program", o.Name)
 
 	switch {
-	case !loop.ValidName(o.Name):
+	case !loopsample.ValidName(o.Name):
 		return nil, invalid.NotAName("name", o.Name).WithRemedy(invalid.NameRule)
 	case o.Command == "":
 		return nil, invalid.Errorf("command", "there is no command to run")

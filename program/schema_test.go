@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
@@ -154,7 +155,7 @@ func TestHoneKeepsToTheSchemas(t *testing.T) {
 	if !reflect.DeepEqual(given, want) {
 		t.Errorf("a scenario by names is %v, not %v", given, want)
 	}
-	if _, err := conditionsOf(u.Space, loop.Scenario{Codes: []loop.Code{9, 0, 0, loop.Absent}, Fractions: make([]uint32, 4)}); err == nil {
+	if _, err := conditionsOf(u.Space, loop.Scenario{Codes: []loop.Code{9, 0, 0, space.Absent}, Fractions: make([]uint32, 4)}); err == nil {
 		t.Error("a level that is not there has a name")
 	}
 }

@@ -138,14 +138,14 @@ func (c *collector) close() { _ = c.root.Close() }
 
 // members reads a sample's files, given by member name. Its errors are violations of RuleFiles.
 func (c *collector) members(files map[string]string) ([]loop.Member, error) {
-	if len(files) == 0 || len(files) > loop.MaxMembers {
-		return nil, RuleFiles.violated(fmt.Sprintf("1 to %d files for a sample", loop.MaxMembers),
+	if len(files) == 0 || len(files) > loopsample.MaxMembers {
+		return nil, RuleFiles.violated(fmt.Sprintf("1 to %d files for a sample", loopsample.MaxMembers),
 			strconv.Itoa(len(files))).
 			withRemedy(`"files":{"image.png":"the file's path below dir"}`)
 	}
 
 	var members []loop.Member
-	remaining := int64(loop.MaxSampleBytes)
+	remaining := int64(loopsample.MaxSampleBytes)
 	for _, name := range lists.SortedKeys(files) {
 		path := files[name]
 		if err := checkMember(name); err != nil {
@@ -247,10 +247,10 @@ func (c *collector) read(path string, limit int64) ([]byte, error) {
 	}
 
 	if opened.Size() > limit {
-		_, err := violation(fmt.Sprintf("at most %d bytes in a sample", loop.MaxSampleBytes),
+		_, err := violation(fmt.Sprintf("at most %d bytes in a sample", loopsample.MaxSampleBytes),
 			fmt.Sprintf("%s of %d bytes", quoted(path), opened.Size()),
 			"make the sample smaller, or split it into several")
-		return nil, oversizeError{error: err, size: loop.MaxSampleBytes - limit + opened.Size()}
+		return nil, oversizeError{error: err, size: loopsample.MaxSampleBytes - limit + opened.Size()}
 	}
 
 	b := make([]byte, opened.Size())

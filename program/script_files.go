@@ -16,7 +16,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	loopsample "hone/loop/sample"
 	"hone/media/annotation"
 	"hone/program/decline"
 	"hone/program/isolation"
@@ -108,7 +108,7 @@ func (o *scriptOutput) collect(row int, status string) (files map[string]string,
 func (o *scriptOutput) checkSingle(files map[string]string) error {
 	series := map[string]int{}
 	longest := 0
-	isValid := len(files) <= loop.MaxMembers
+	isValid := len(files) <= loopsample.MaxMembers
 	for name, path := range files {
 		isValid = isValid && checkMember(name) == nil
 		if isImage(path) {
@@ -367,7 +367,7 @@ func hasRoomForCopy(dir string, files map[string]string, name string) bool {
 		}
 		size += info.Size()
 	}
-	return len(files) < loop.MaxMembers && size <= loop.MaxSampleBytes
+	return len(files) < loopsample.MaxMembers && size <= loopsample.MaxSampleBytes
 }
 
 // linkOrCopy gives a file a second path, even on a file system without hard links.

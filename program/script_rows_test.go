@@ -7,6 +7,7 @@ import (
 
 	"hone/dataio/behaviours"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/program/child"
 )
 
@@ -63,7 +64,7 @@ func TestTheFirstReadingTakesATableForOneSample(t *testing.T) {
 
 func TestAScriptGetsTheAttributesOfItsAssets(t *testing.T) {
 	u := rowsUnit()
-	u.Space.Factors[0].Assets = &loop.AssetQuery{}
+	u.Space.Factors[0].Assets = &space.AssetQuery{}
 	for i, attributes := range []map[string]string{nil, {"answer": "it's $5"}, nil} {
 		u.Samples[i].Assets = map[string]loop.LocalAsset{"light": {Path: t.TempDir(), Attributes: attributes}}
 	}

@@ -12,6 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/loop/space"
 	"hone/verdicts"
 )
@@ -120,11 +121,11 @@ func Classes(
 
 func sortWeakestFirst(classes []classValues, s *loop.Space, metric string) {
 	declared := space.FindMetric(s, "", metric)
-	lowerIsBetter := metric == loop.MetricLoss || (declared != nil && declared.Better == loop.Lower)
+	lowerIsBetter := metric == loop.MetricLoss || (declared != nil && declared.Better == space.Lower)
 	lists.SortBy(classes, func(c classValues) float64 {
 		switch i := slices.Index(c.Metrics, metric); {
 		case i < 0:
-			return loop.MaxMeasured
+			return evidence.MaxMeasured
 		case lowerIsBetter:
 			return -c.Values[i]
 		default:

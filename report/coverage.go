@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // PairCoverage compares the generated samples with the target distribution, for each combination of the levels of two
@@ -214,7 +215,7 @@ func shownLevels(space *loop.Space, factor int, n *Numbers, query *CoverageQuery
 		page.names = append(page.names, OtherLevels)
 	}
 	if f.When != nil { // a conditional factor, which is absent from some samples
-		page.names = append(page.names, loop.AbsentName)
+		page.names = append(page.names, loopspace.AbsentName)
 	}
 	return page
 }
@@ -289,7 +290,7 @@ func (p *PairCoverage) estimateTarget(space *loop.Space, pair [2]int, drawn []lo
 func (p *PairCoverage) locator(space *loop.Space, pair [2]int) func([]loop.Code) *CoverageCell {
 	var indexByCode [2]map[loop.Code]int
 	for side, f := range pair {
-		indexByCode[side] = map[loop.Code]int{loop.Absent: levelIndex(p.Levels[side], loop.AbsentName)}
+		indexByCode[side] = map[loop.Code]int{loopspace.Absent: levelIndex(p.Levels[side], loopspace.AbsentName)}
 		for l, level := range space.Factors[f].Levels {
 			indexByCode[side][loop.Code(l)] = levelIndex(p.Levels[side], level.Name)
 		}

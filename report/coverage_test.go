@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // A space of many factors with many levels gets few maps of few rows, among them
@@ -15,10 +16,10 @@ import (
 func TestCoverageStaysSmall(t *testing.T) {
 	space := &loop.Space{Name: "s"}
 	for f := range 20 {
-		factor := loop.Factor{Name: fmt.Sprintf("f%d", f), Kind: loop.Categorical}
+		factor := loop.Factor{Name: fmt.Sprintf("f%d", f), Kind: loopspace.Categorical}
 		levels := 20
 		if f == 3 {
-			levels = loop.MaxLevels
+			levels = loopspace.MaxLevels
 		}
 		for l := range levels {
 			factor.Levels = append(factor.Levels, loop.Level{Name: fmt.Sprintf("%s %d", hostile, l), Target: 1 / float64(levels)})
@@ -26,7 +27,7 @@ func TestCoverageStaysSmall(t *testing.T) {
 		space.Factors = append(space.Factors, factor)
 	}
 
-	space.Factors[5].When = &loop.LevelSet{Factor: 3, Levels: []int{0}}
+	space.Factors[5].When = &loopspace.LevelSet{Factor: 3, Levels: []int{0}}
 	n := &Numbers{Accuracy: []SliceAccuracy{{}, {slice: loop.Slice{{Factor: 3, Level: 9_876}, {Factor: 5, Level: 19}, {Factor: 7}}}}}
 	pairs := choosePairs(space, n)
 	if len(pairs) != maxPairs || pairs[0] != [2]int{3, 5} {

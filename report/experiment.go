@@ -152,9 +152,9 @@ func (e *Experiment) ChangeFormat() precision {
 // GainName names [Experiment.GainText], with its unit.
 func (e *Experiment) GainName() string {
 	switch {
-	case e.Direction == loop.Lower && e.Gain < 0:
+	case e.Direction == space.Lower && e.Gain < 0:
 		return "Increase in " + e.Metric
-	case e.Direction == loop.Lower:
+	case e.Direction == space.Lower:
 		return "Decrease in " + e.Metric
 	case e.Format().IsShare:
 		return "Gain in " + e.Metric + ", points"
@@ -165,7 +165,7 @@ func (e *Experiment) GainName() string {
 // GainText formats the gain. If lower values are better, [Experiment.GainName] replaces its sign.
 func (e *Experiment) GainText() string {
 	text := e.Format().Gain(e.Gain)
-	if e.Direction == loop.Lower {
+	if e.Direction == space.Lower {
 		return strings.TrimLeft(text, "+-")
 	}
 	return text
@@ -189,7 +189,7 @@ func (e *Experiment) FirstRun() *Run {
 // LevelName writes a bin, such as [0,5), as a range.
 func (e *Experiment) LevelName(factor, level string) string {
 	f := e.space.Factor(factor)
-	if f < 0 || e.space.Factors[f].Kind != loop.Numeric || !strings.HasPrefix(level, "[") || e.space.Factors[f].Level(level) < 0 {
+	if f < 0 || e.space.Factors[f].Kind != space.Numeric || !strings.HasPrefix(level, "[") || e.space.Factors[f].Level(level) < 0 {
 		return level
 	}
 

@@ -11,6 +11,8 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/media/camera"
 	"hone/spec"
 )
@@ -65,7 +67,7 @@ func TestTheAnswerSaysThatSeedsAreMissing(t *testing.T) {
 
 func TestAChangeOfALossIsNamedByItsDirection(t *testing.T) {
 	for gain, want := range map[float64]string{0.576: "Decrease in loss 0.576", -0.576: "Increase in loss 0.576"} {
-		e := Experiment{Verdict: &api.Verdict{Metric: "loss", Direction: loop.Lower, Control: 2, Gain: gain}}
+		e := Experiment{Verdict: &api.Verdict{Metric: "loss", Direction: space.Lower, Control: 2, Gain: gain}}
 
 		if got := e.GainName() + " " + e.GainText(); got != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -138,7 +140,7 @@ func TestARenderIsShownOnlyIfItReproducesTheSample(t *testing.T) {
 	own := noiseImage(t, 16, 1)
 	other := noiseImage(t, 16, 2)
 	photographed, _, _ := camera.Apply(own, &space, origin.scenario, origin.seed)
-	digest, _ := loop.SampleDigest(photographed)
+	digest, _ := sample.SampleDigest(photographed)
 	renderAmong := func(stored ...[]loop.Member) *labelledImage {
 		source := ImageSource{Renders: func(uint64) iter.Seq[[]loop.Member] { return slices.Values(stored) }}
 		return source.render(&api.Sample{Digest: digest}, 640, origin)

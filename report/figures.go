@@ -6,6 +6,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/verdicts"
 )
 
@@ -99,7 +100,7 @@ func chartedSlices(space *loop.Space, evalDecision *api.Decision, boosted []loop
 
 	if evalDecision != nil {
 		for _, c := range evalDecision.Components {
-			if slice, ok := sliceOf(space, c.Slice); ok && loop.Source(c.Source) == loop.SourcePinned {
+			if slice, ok := sliceOf(space, c.Slice); ok && loopspace.Source(c.Source) == loopspace.SourcePinned {
 				add(slice, true)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	"hone/loop/space"
 	"hone/spec/usage"
 )
@@ -92,7 +93,7 @@ type roundKey struct {
 // such as those of a project's camera.
 type drawnRound struct {
 	space   *loop.Space
-	sampler *loop.Sampler
+	sampler *space.Sampler
 }
 
 // sampleOrigin is what a sample was generated from.
@@ -174,7 +175,7 @@ func (l *galleryLoader) generated(
 			return err
 		}
 
-		name := loop.Name{Domain: loop.Train, Round: row.Round, Component: row.Component, Index: row.Index, Attempt: row.Attempt}
+		name := loop.Name{Domain: loopsample.Train, Round: row.Round, Component: row.Component, Index: row.Index, Attempt: row.Attempt}
 		item.Title = fmt.Sprintf("Sample %s of %s", name.Key(), a.Name)
 		if l.Linked {
 			item.URL = "/campaigns/" + url.PathEscape(a.Name) + "/samples/" + name.Key()
@@ -228,7 +229,7 @@ func (l *galleryLoader) originOf(ctx context.Context, a *arm, row *generatedRow)
 	if err != nil {
 		return nil, err
 	}
-	scenario, err := round.sampler.Scenario(loop.Train, row.Component, row.Index)
+	scenario, err := round.sampler.Scenario(loopsample.Train, row.Component, row.Index)
 	if err != nil {
 		return nil, err
 	}
@@ -254,7 +255,7 @@ func (l *galleryLoader) round(ctx context.Context, a *arm, number int) (*drawnRo
 		}
 	}
 
-	round.sampler, err = loop.NewSampler(round.space, decided)
+	round.sampler, err = space.NewSampler(round.space, decided)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"hone/api"
 	"hone/internal/lru"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	"hone/media/camera"
 )
 
@@ -55,7 +56,7 @@ func (s *ImageSource) render(sample *api.Sample, side int, origin *sampleOrigin)
 			if err != nil {
 				continue
 			}
-			if digest, _ := loop.SampleDigest(photographed); digest == sample.Digest {
+			if digest, _ := loopsample.SampleDigest(photographed); digest == sample.Digest {
 				return files
 			}
 		}

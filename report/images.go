@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/annotation"
 )
 
@@ -130,7 +131,7 @@ func (q *querier) fetchThumbnails(
 	var digests []loop.Digest
 	var titles []string
 	for _, request := range requests {
-		if digest, err := loop.ParseDigest(request.digest); err == nil {
+		if digest, err := sample.ParseDigest(request.digest); err == nil {
 			digests = append(digests, digest)
 			titles = append(titles, request.title)
 		}

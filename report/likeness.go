@@ -16,6 +16,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/roundnote"
+	"hone/loop/sample"
 	"hone/loop/statistics"
 	"hone/media/annotation"
 	"hone/media/description"
@@ -320,7 +321,7 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 	// Split the real images into those that steered the tilt, and those that were held out.
 	var steeringImages, heldOut []*neighbours.Views
 	for i, views := range realSet.views {
-		if digest, _ := loop.ParseDigest(realSet.images[i].digest); neighbours.HeldOut(digest) {
+		if digest, _ := sample.ParseDigest(realSet.images[i].digest); neighbours.HeldOut(digest) {
 			heldOut = append(heldOut, views)
 		} else {
 			steeringImages = append(steeringImages, views)

@@ -83,7 +83,7 @@ func cameraEffects(s *loop.Space) (effects []cameraEffect) {
 	for _, f := range lists.Filter(s.Factors, func(f loop.Factor) bool { return f.Camera != "" }) {
 		effect := cameraEffect{Title: space.FindCameraParameter(f.Camera).Title, Parameter: f.Camera}
 		switch {
-		case f.Kind == loop.Numeric:
+		case f.Kind == space.Numeric:
 			effect.Range = cameraValues(&f, f.Levels[0].Low, space.Inclusive(&f, f.Levels[len(f.Levels)-1].High))
 		case len(f.Levels) > 1:
 			effect.Range = "in some samples"

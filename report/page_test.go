@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/report/reporttest"
 )
 
@@ -21,7 +22,7 @@ func hostileNumbers() *Numbers {
 		{ModelVersion: hostile, Round: 1, Samples: 0, Rows: 9, Groups: 9, Accuracy: 0, Lower: 0, Upper: .3},
 		{ModelVersion: hostile, Round: 2, Samples: 1 << 50, Rows: 1 << 50, Groups: 1, Accuracy: 1, Lower: .2, Upper: 1},
 	}
-	half := &loop.Interval{Lower: .4, Expected: .5, Upper: .6}
+	half := &evidence.Interval{Lower: .4, Expected: .5, Upper: .6}
 	forecast := api.SliceForecast{ModelLine: hostile, Name: hostile, More: 3, Outlook: loop.Unlearnable, Now: half, Then: half, Gain: half, Best: half, Sentence: hostile,
 		Examples: []api.Failure{{EvalSet: hostile, Example: hostile, Sample: hostile, URI: hostile}, {Example: "a", URI: "javascript:alert(1)"},
 			{Example: "b", URI: "https://host/a?b=" + hostile}, {Example: "c", URI: "s3://b/c.png"}}}

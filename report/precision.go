@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/verdicts"
 )
 
@@ -65,7 +66,7 @@ func (p precision) Gain(x float64) string {
 // factorValue formats a level, or a number times a scale. All numbers of a factor have the same decimals.
 func factorValue(factor *loop.Factor, value any, scale float64) string {
 	number, isNumber := value.(float64)
-	if !isNumber || factor.Kind != loop.Numeric {
+	if !isNumber || factor.Kind != space.Numeric {
 		return fmt.Sprint(value)
 	}
 	if factor.Integer {

@@ -8,6 +8,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // RealSets returns the labelled real images of an experiment, whose terms have an ID. They come from the project's
@@ -65,7 +66,7 @@ func (l *galleryLoader) ofRealSets(sets []RealSet) (galleries []gallery) {
 	for _, set := range sets {
 		var items []*galleryItem
 		for _, example := range set.Images {
-			digest, err := loop.SampleDigest(example.Members)
+			digest, err := sample.SampleDigest(example.Members)
 			if err != nil { // it exceeds the limits of a sample
 				continue
 			}

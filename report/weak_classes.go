@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // weakClassRounds is the number of a campaign's latest rounds in the table of weak classes.
@@ -97,14 +98,14 @@ func (t *weakClasses) addRound(s *loop.Space, round *api.Round) {
 // classFactor returns the factor or derived label to which the class of a component belongs.
 func classFactor(s *loop.Space, c *api.Component) string {
 	factor := lists.SortedKeys(c.Slice)[0]
-	derived := lists.Find(s.Derived, func(d *loop.Derived) bool { return slices.Contains(d.Levels, c.Reason.Class) })
+	derived := lists.Find(s.Derived, func(d *space.Derived) bool { return slices.Contains(d.Levels, c.Reason.Class) })
 	if derived == nil || c.Slice[factor] == c.Reason.Class {
 		return factor
 	}
 	return derived.Name
 }
 
-func classFigure(reason *loop.Reason) string {
+func classFigure(reason *space.Reason) string {
 	switch {
 	case reason.Loss != nil:
 		return fmt.Sprintf("%s %.3g", reason.Loss.Metric, reason.Loss.Slice)

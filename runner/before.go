@@ -13,8 +13,8 @@ import (
 	"hone/dataio/records"
 	"hone/internal/activity"
 	"hone/internal/humanize"
-	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/sample"
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/request"
 	"hone/runner/project"
@@ -104,7 +104,7 @@ func (r *experimentRun) planBefore() error {
 		return nil
 	}
 	for _, campaign := range r.campaigns.Names(r.seeds) {
-		if name := arms.Dataset(campaign); !loop.ValidName(name) {
+		if name := arms.Dataset(campaign); !sample.ValidName(name) {
 			return fmt.Errorf("%s is too long for a dataset: shorten the name in %s", name, r.Path(r.CampaignFile.Name))
 		}
 	}

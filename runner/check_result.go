@@ -48,7 +48,7 @@ type setFigure struct {
 
 // resultsOf summarises a model's outcomes, and warns if they could not give a verdict.
 func (r *checkRun) resultsOf(ctx context.Context, model api.Model, overlapping []string) ([]SetResult, error) {
-	metrics := lists.Map(r.Space.Metrics(), func(m loop.Metric) string { return m.Name })
+	metrics := lists.Map(r.Space.Metrics(), func(m space.Metric) string { return m.Name })
 	ownSets := []string{model.ModelLine, loop.EvaluationSet(model.ModelLine)}
 	bySet := map[string]SetResult{}
 	for _, metric := range append(metrics, space.CriterionCorrect, loop.MetricLoss) {

@@ -132,12 +132,12 @@ func (r *nightRun) addFigure(ctx context.Context, night *api.Night, set string) 
 }
 
 // headlineMetrics returns the metrics that may give a figure, in order of preference.
-func (r *nightRun) headlineMetrics() []loop.Metric {
-	metrics := slices.Concat([]loop.Metric{{Name: space.CriterionCorrect}}, r.ReportedMetrics())
+func (r *nightRun) headlineMetrics() []space.Metric {
+	metrics := slices.Concat([]space.Metric{{Name: space.CriterionCorrect}}, r.ReportedMetrics())
 	if task := space.VerdictTask(&r.Space); task != nil && task.Verdict.Metric != space.CriterionCorrect {
-		criterion, _ := lists.First(metrics, func(m loop.Metric) bool { return m.Name == task.Verdict.Metric })
+		criterion, _ := lists.First(metrics, func(m space.Metric) bool { return m.Name == task.Verdict.Metric })
 		if task.Verdict.Metric == loop.MetricLoss {
-			criterion = loop.Metric{Name: loop.MetricLoss, Better: loop.Lower}
+			criterion = space.Metric{Name: loop.MetricLoss, Better: space.Lower}
 		}
 		if criterion.Name != "" {
 			metrics = slices.Insert(metrics, 0, criterion)
@@ -146,7 +146,7 @@ func (r *nightRun) headlineMetrics() []loop.Metric {
 	return metrics
 }
 
-func (r *nightRun) newFigure(model string, metric loop.Metric, row setFigure) api.ModelFigure {
+func (r *nightRun) newFigure(model string, metric space.Metric, row setFigure) api.ModelFigure {
 	figure := api.ModelFigure{
 		Model:    model,
 		EvalSet:  row.EvalSet,
@@ -156,7 +156,7 @@ func (r *nightRun) newFigure(model string, metric loop.Metric, row setFigure) ap
 	}
 	if metric.Name != space.CriterionCorrect {
 		figure.Metric = metric.Name
-		figure.LowerIsBetter = metric.Better == loop.Lower
+		figure.LowerIsBetter = metric.Better == space.Lower
 	} else if examples := float64(row.Examples); examples > 0 {
 		lower, upper := statistics.Wilson(figure.Value*examples, examples)
 		figure.Interval = &[2]float64{lower, upper}

@@ -17,6 +17,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/media/mediafile"
 	"hone/runner/generation/campaigns"
 	"hone/runner/generation/embedded"
@@ -76,8 +78,8 @@ func (r *nightRun) importPhotographs(ctx context.Context) error {
 	if len(intake.Examples) > 0 {
 		options := api.Import{
 			Space:     r.name,
-			Split:     loop.Evaluation.String(),
-			Origin:    string(loop.Real),
+			Split:     sample.Evaluation.String(),
+			Origin:    string(evidence.Real),
 			ExpiresIn: photographsExpireIn,
 		}
 		source := importing.SourceOf(camera.Dir, intake.Examples)

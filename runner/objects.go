@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/runner/generation/request"
 	"hone/runner/project"
 	"hone/runner/training/checks"
@@ -90,7 +91,7 @@ func (d *realData) obstacleToTilt() string {
 	switch {
 	case c.TiltBy != "" || slices.Contains(c.Gates, loop.LikenessGate):
 		return "the campaign has its own tilt_by or gate likeness"
-	case len(d.LearnFrom("")) >= loop.MaxLearned:
+	case len(d.LearnFrom("")) >= evidence.MaxLearned:
 		return "the campaign learns from too many sets"
 	case c.Rounds == 1 && len(c.Until) > 0 && d.Like == "":
 		return "the campaign has one round; raise its key rounds"

@@ -7,7 +7,7 @@ import (
 	"hone/dataio/export"
 	"hone/internal/activity"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/runner/training/checks"
 )
@@ -63,9 +63,9 @@ func (s *session) blockSizes(ctx context.Context, campaign string, rounds int) (
 			return sizes, err
 		}
 
-		budget := loop.Budget{Block: base.Block, QuotaBy: base.QuotaBy, Evaluation: base.Evaluation}
+		budget := space.Budget{Block: base.Block, QuotaBy: base.QuotaBy, Evaluation: base.Evaluation}
 		for _, component := range round.Decision.Components {
-			if component.Domain == loop.Train.String() {
+			if component.Domain == sample.Train.String() {
 				budget.Train += component.Quota
 			}
 		}

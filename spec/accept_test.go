@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/decide"
 	loopspace "hone/loop/space"
 	"hone/spec"
 
@@ -47,7 +48,7 @@ func TestExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	want := loop.DefaultPolicy()
+	want := decide.DefaultPolicy()
 	want.Name, want.Owner = p.Name, p.Owner
 	if !reflect.DeepEqual(p, want) {
 		t.Errorf("the example policy differs from the defaults that it claims to show:\n%+v\n%+v", p, want)
@@ -139,20 +140,20 @@ risks:
 
 	want := loop.Space{Name: "forms", Description: "every way to write a factor", Owner: "me",
 		Factors: []loop.Factor{
-			{Name: "rotation", Kind: loop.Categorical, Levels: []loop.Level{{Name: "0", Target: .5}, {Name: "045", Target: .25}, {Name: "9e1", Target: .25}}},
-			{Name: "glove", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "yes", Target: 1. / 3}, {Name: "no", Target: 1. / 3}, {Name: "true", Target: 1. / 3}}},
-			{Name: "distance", Kind: loop.Numeric, Levels: []loop.Level{{Name: "[-0.5,0)", Target: .5, Low: -.5}, {Name: "[0,10)", Target: .25, High: 10},
+			{Name: "rotation", Kind: loopspace.Categorical, Levels: []loop.Level{{Name: "0", Target: .5}, {Name: "045", Target: .25}, {Name: "9e1", Target: .25}}},
+			{Name: "glove", Kind: loopspace.Ordinal, Levels: []loop.Level{{Name: "yes", Target: 1. / 3}, {Name: "no", Target: 1. / 3}, {Name: "true", Target: 1. / 3}}},
+			{Name: "distance", Kind: loopspace.Numeric, Levels: []loop.Level{{Name: "[-0.5,0)", Target: .5, Low: -.5}, {Name: "[0,10)", Target: .25, High: 10},
 				{Name: "[10,1000000)", Target: .25, Low: 10, High: 1e6}}},
-			{Name: "speed", Kind: loop.Numeric, Levels: []loop.Level{{Name: "slow", Target: .75, High: 2}, {Name: "fast", Target: .25, Low: 2, High: 9}}},
-			{Name: "colour", Kind: loop.Categorical, Levels: []loop.Level{{Name: "red", Target: .5}, {Name: "blue", Target: .5}},
-				When: &loop.LevelSet{Factor: 1, Levels: []int{0, 1}}},
+			{Name: "speed", Kind: loopspace.Numeric, Levels: []loop.Level{{Name: "slow", Target: .75, High: 2}, {Name: "fast", Target: .25, Low: 2, High: 9}}},
+			{Name: "colour", Kind: loopspace.Categorical, Levels: []loop.Level{{Name: "red", Target: .5}, {Name: "blue", Target: .5}},
+				When: &loopspace.LevelSet{Factor: 1, Levels: []int{0, 1}}},
 		},
-		Constraints: []loop.Constraint{
-			{When: []loop.LevelSet{{Factor: 0, Levels: []int{0, 2}}, {Factor: 1, Levels: []int{2}}}},
-			{Then: []loop.LevelSet{{Factor: 3, Levels: []int{0, 1}}}},
-			{When: []loop.LevelSet{{Factor: 0, Levels: []int{1}}}, Then: []loop.LevelSet{{Factor: 1, Levels: []int{1}}}},
+		Constraints: []loopspace.Constraint{
+			{When: []loopspace.LevelSet{{Factor: 0, Levels: []int{0, 2}}, {Factor: 1, Levels: []int{2}}}},
+			{Then: []loopspace.LevelSet{{Factor: 3, Levels: []int{0, 1}}}},
+			{When: []loopspace.LevelSet{{Factor: 0, Levels: []int{1}}}, Then: []loopspace.LevelSet{{Factor: 1, Levels: []int{1}}}},
 		},
-		Risks: []loop.Risk{{Slice: loop.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}, Weight: 2, Reason: "fingers"}},
+		Risks: []loopspace.Risk{{Slice: loop.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}, Weight: 2, Reason: "fingers"}},
 	}
 	if !reflect.DeepEqual(s, want) {
 		t.Errorf("got  %+v\nwant %+v", s, want)
@@ -177,11 +178,11 @@ target:
 		t.Fatal(err)
 	}
 
-	for f, want := range []*loop.Given{
-		{Factor: loop.Hidden, Rows: [][]float64{{1, 0}, {0, 1}}, Of: []int{0, 0, 1}}, nil,
+	for f, want := range []*loopspace.Given{
+		{Factor: loopspace.Hidden, Rows: [][]float64{{1, 0}, {0, 1}}, Of: []int{0, 0, 1}}, nil,
 		{Factor: 1, Rows: [][]float64{{0, .75, .25}, {1, 0, 0}}, Of: []int{1, 0}},
-		{Factor: 1, Rows: [][]float64{{.5, .5}}, Of: []int{loop.None, 0}},
-		{Factor: loop.Hidden, Rows: [][]float64{{.25, .75}, {1, 0}}, Of: []int{0, 1, 1}},
+		{Factor: 1, Rows: [][]float64{{.5, .5}}, Of: []int{loopspace.None, 0}},
+		{Factor: loopspace.Hidden, Rows: [][]float64{{.25, .75}, {1, 0}}, Of: []int{0, 1, 1}},
 	} {
 		if got := s.Factors[f].Given; !reflect.DeepEqual(got, want) {
 			t.Errorf("%s is given %+v, want %+v", s.Factors[f].Name, got, want)
@@ -197,9 +198,9 @@ target:
 		t.Fatal(err)
 	}
 
-	for f, want := range []*loop.Given{
-		{Factor: loop.Hidden, Rows: [][]float64{{0, 1}, {1, 0}}, Of: []int{0, 0, 1}},
-		{Factor: loop.Hidden, Rows: [][]float64{{1, 0}, {0, 1}}, Of: []int{0, 1, 1}},
+	for f, want := range []*loopspace.Given{
+		{Factor: loopspace.Hidden, Rows: [][]float64{{0, 1}, {1, 0}}, Of: []int{0, 0, 1}},
+		{Factor: loopspace.Hidden, Rows: [][]float64{{1, 0}, {0, 1}}, Of: []int{0, 1, 1}},
 	} {
 		if got := s.Factors[f].Given; !reflect.DeepEqual(got, want) {
 			t.Errorf("%s is given %+v, want %+v", s.Factors[f].Name, got, want)
@@ -227,34 +228,34 @@ func TestShowcase(t *testing.T) {
 	second, half, five := 1, .5, 5.
 	want := loop.Space{Name: "parts", Description: "A machine part on a bench, seen by a colour camera", Owner: "vision",
 		Factors: []loop.Factor{
-			{Name: "scene", Kind: loop.Categorical, Levels: []loop.Level{{Name: "bench", Target: .5}, {Name: "conveyor", Target: .3}, {Name: "tray", Target: .2}}, Sticky: 50},
-			{Name: "part", Kind: loop.Categorical, Levels: []loop.Level{{Name: "bolt", Target: .3}, {Name: "washer", Target: .25}, {Name: "bracket", Target: .25},
+			{Name: "scene", Kind: loopspace.Categorical, Levels: []loop.Level{{Name: "bench", Target: .5}, {Name: "conveyor", Target: .3}, {Name: "tray", Target: .2}}, Sticky: 50},
+			{Name: "part", Kind: loopspace.Categorical, Levels: []loop.Level{{Name: "bolt", Target: .3}, {Name: "washer", Target: .25}, {Name: "bracket", Target: .25},
 				{Name: "gear", Target: .15}, {Name: "spring", Target: .05}}},
-			{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "low"}, {Name: "day"}, {Name: "glare"}},
-				Given: &loop.Given{Rows: [][]float64{{.1, .7, .2}, {.4, .5, .1}, {0, .4, .6}}, Of: []int{0, 1, 2}}},
-			{Name: "distance", Kind: loop.Numeric, Scale: loop.Log, Limits: &loop.Limits{Low: new(.05)}, Levels: []loop.Level{
+			{Name: "light", Kind: loopspace.Ordinal, Levels: []loop.Level{{Name: "low"}, {Name: "day"}, {Name: "glare"}},
+				Given: &loopspace.Given{Rows: [][]float64{{.1, .7, .2}, {.4, .5, .1}, {0, .4, .6}}, Of: []int{0, 1, 2}}},
+			{Name: "distance", Kind: loopspace.Numeric, Scale: loopspace.Log, Limits: &loopspace.Limits{Low: new(.05)}, Levels: []loop.Level{
 				{Name: "near", Target: .5, Low: .1, High: 1},
 				{Name: "middle", Target: .4, Low: 1, High: 3}, {Name: "far", Target: .1, Low: 3, High: 10}}},
-			{Name: "heading", Kind: loop.Numeric, Scale: loop.Circular, Levels: []loop.Level{{Name: "[-45,45)", Target: .4, Low: -45, High: 45},
+			{Name: "heading", Kind: loopspace.Numeric, Scale: loopspace.Circular, Levels: []loop.Level{{Name: "[-45,45)", Target: .4, Low: -45, High: 45},
 				{Name: "[45,135)", Target: .2, Low: 45, High: 135}, {Name: "[135,225)", Target: .2, Low: 135, High: 225}, {Name: "[225,315)", Target: .2, Low: 225, High: 315}}},
-			{Name: "glove", Kind: loop.Categorical, Levels: []loop.Level{{Name: "bare", Target: .1}, {Name: "gloved", Target: .2}, {Name: "no hand", Target: .7}}},
-			{Name: "glove_colour", Kind: loop.Categorical, Levels: []loop.Level{{Name: "blue", Target: .7}, {Name: "black", Target: .2}, {Name: "orange", Target: .1}},
-				When: &loop.LevelSet{Factor: 5, Levels: []int{1}}},
-			{Name: "camera", Kind: loop.Categorical, Levels: []loop.Level{{Name: "old", Target: .4}, {Name: "new", Target: .6}}, Pin: &second},
+			{Name: "glove", Kind: loopspace.Categorical, Levels: []loop.Level{{Name: "bare", Target: .1}, {Name: "gloved", Target: .2}, {Name: "no hand", Target: .7}}},
+			{Name: "glove_colour", Kind: loopspace.Categorical, Levels: []loop.Level{{Name: "blue", Target: .7}, {Name: "black", Target: .2}, {Name: "orange", Target: .1}},
+				When: &loopspace.LevelSet{Factor: 5, Levels: []int{1}}},
+			{Name: "camera", Kind: loopspace.Categorical, Levels: []loop.Level{{Name: "old", Target: .4}, {Name: "new", Target: .6}}, Pin: &second},
 		},
-		Constraints: []loop.Constraint{
-			{When: []loop.LevelSet{{Factor: 0, Levels: []int{1}}, {Factor: 5, Levels: []int{0}}}},
-			{When: []loop.LevelSet{{Factor: 1, Levels: []int{4}}}, Then: []loop.LevelSet{{Factor: 3, Levels: []int{0, 1}}}},
+		Constraints: []loopspace.Constraint{
+			{When: []loopspace.LevelSet{{Factor: 0, Levels: []int{1}}, {Factor: 5, Levels: []int{0}}}},
+			{When: []loopspace.LevelSet{{Factor: 1, Levels: []int{4}}}, Then: []loopspace.LevelSet{{Factor: 3, Levels: []int{0, 1}}}},
 		},
-		Risks:         []loop.Risk{{Slice: loop.Slice{{Factor: 1, Level: 0}, {Factor: 2, Level: 0}}, Weight: 2, Reason: "a bolt that is missed stops the line"}},
-		Protected:     []loop.Protected{{Slice: loop.Slice{{Factor: 5, Level: 0}}, Share: .15, Reason: "a bare hand must be seen before the press closes"}},
+		Risks:         []loopspace.Risk{{Slice: loop.Slice{{Factor: 1, Level: 0}, {Factor: 2, Level: 0}}, Weight: 2, Reason: "a bolt that is missed stops the line"}},
+		Protected:     []loopspace.Protected{{Slice: loop.Slice{{Factor: 5, Level: 0}}, Share: .15, Reason: "a bare hand must be seen before the press closes"}},
 		FailureLimits: []loopspace.FailureLimit{{Slice: loop.Slice{{Factor: 5, Level: 0}}, AtMost: .02, Reason: "the safety case assumes it"}},
-		Derived: []loop.Derived{{Name: "visible", Levels: []string{"barely", "partly", "clearly"}, Rules: []loop.DerivedRule{
-			{When: []loop.LevelSet{{Factor: 2, Levels: []int{0}}, {Factor: 6, Levels: []int{1}}}},
-			{When: []loop.LevelSet{{Factor: 2, Levels: []int{0, 2}}}, Level: 1}}, Otherwise: 2}},
-		Tasks: []loop.Task{
-			{Name: "segment", Description: "Outline the part", Metrics: []loop.Metric{{Name: "iou", Better: loop.Higher, Fail: &half}, {Name: "boundary_error", Unit: "px", Better: loop.Lower}}},
-			{Name: "pose", Description: "Place the part's keypoints", Metrics: []loop.Metric{{Name: "keypoint_error", Unit: "mm", Better: loop.Lower, Fail: &five}}},
+		Derived: []loopspace.Derived{{Name: "visible", Levels: []string{"barely", "partly", "clearly"}, Rules: []loopspace.DerivedRule{
+			{When: []loopspace.LevelSet{{Factor: 2, Levels: []int{0}}, {Factor: 6, Levels: []int{1}}}},
+			{When: []loopspace.LevelSet{{Factor: 2, Levels: []int{0, 2}}}, Level: 1}}, Otherwise: 2}},
+		Tasks: []loopspace.Task{
+			{Name: "segment", Description: "Outline the part", Metrics: []loopspace.Metric{{Name: "iou", Better: loopspace.Higher, Fail: &half}, {Name: "boundary_error", Unit: "px", Better: loopspace.Lower}}},
+			{Name: "pose", Description: "Place the part's keypoints", Metrics: []loopspace.Metric{{Name: "keypoint_error", Unit: "mm", Better: loopspace.Lower, Fail: &five}}},
 		},
 	}
 	if !reflect.DeepEqual(s, want) {
@@ -289,7 +290,7 @@ func TestSpaceDefaults(t *testing.T) {
 
 	// Levels that a label lists may be in another order than its rules, and more.
 	s, err = spec.ParseSpace([]byte(light + "derived: [{name: seen, levels: [well, badly, 3], rules: [{when: {light: low}, level: badly}], otherwise: well}]\n"))
-	if want := []loop.Derived{{Name: "seen", Levels: []string{"well", "badly", "3"}, Rules: []loop.DerivedRule{{When: []loop.LevelSet{{Levels: []int{0}}}, Level: 1}}}}; err != nil || !reflect.DeepEqual(s.Derived, want) {
+	if want := []loopspace.Derived{{Name: "seen", Levels: []string{"well", "badly", "3"}, Rules: []loopspace.DerivedRule{{When: []loopspace.LevelSet{{Levels: []int{0}}}, Level: 1}}}}; err != nil || !reflect.DeepEqual(s.Derived, want) {
 		t.Errorf("%v: %+v", err, s.Derived)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/spec/spelling"
 )
 
@@ -40,7 +41,7 @@ func (v *Variation) Apply(doc []byte) ([]byte, error) {
 
 	// The settings become one more rule under settings_for, which applies to training samples only.
 	if len(v.Settings) > 0 {
-		rule := yaml.MapSlice{{Key: "split", Value: loop.Train.String()}}
+		rule := yaml.MapSlice{{Key: "split", Value: sample.Train.String()}}
 		if len(v.Where) > 0 {
 			rule = setKey(rule, "slice", v.Where)
 		}

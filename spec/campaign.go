@@ -12,6 +12,7 @@ import (
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/keytag"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -99,8 +100,8 @@ func readBlock(root object) (size int) {
 	}
 
 	size, err := strconv.Atoi(n.text)
-	if err != nil || size < 1 || size > loop.MaxUnit {
-		root.reject(n, "block", fmt.Sprintf("auto, or 1 to %d", loop.MaxUnit), "%q is not a block size", n.text)
+	if err != nil || size < 1 || size > sample.MaxUnit {
+		root.reject(n, "block", fmt.Sprintf("auto, or 1 to %d", sample.MaxUnit), "%q is not a block size", n.text)
 		return 0
 	}
 	return size
@@ -149,12 +150,12 @@ func planSamples(root object, c *loop.Campaign) {
 		planFirstRound(root, c)
 	case root.get("samples") != nil:
 	case makeList != nil:
-		c.Samples = loop.Requested(c.Make)
+		c.Samples = space.Requested(c.Make)
 	case root.get("money") != nil:
 		// With only money as its limit, the campaign's number of samples is a first plan, which it revises as it learns
 		// what a sample costs. Each round is planned with first_samples or PilotSamples, whichever is more.
 		c.ByMoney = true
-		c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
+		c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, sample.MaxQuota))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 func parseSearching(keys string) (loop.Campaign, error) {
@@ -69,10 +70,10 @@ func TestSearchModelsDoNotEndACampaign(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	perfect := loop.Proportion{Effective: 1000}
+	perfect := evidence.Proportion{Effective: 1000}
 	lines := []loop.ProgressLine{{
 		Versions: []loop.VersionProgress{{Proportion: perfect}},
-		Slices:   map[int]loop.Proportion{0: perfect},
+		Slices:   map[int]evidence.Proportion{0: perfect},
 	}}
 	for round, want := range map[int]int{2: -1, 3: 0} {
 		if got, _ := c.Reached(&loop.Space{}, loop.Progress{Round: round, Lines: lines}); got != want {

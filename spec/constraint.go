@@ -5,11 +5,12 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // readConstraint reads forbid, require, or when with require.
-func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Constraint {
-	var c loop.Constraint
+func (d *document) readConstraint(s *loop.Space, n *node, field string) space.Constraint {
+	var c space.Constraint
 	o := d.object(n, field, "forbid", "require", "when")
 	if !o.present() {
 		return c
@@ -18,7 +19,7 @@ func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Con
 	forbid := o.get("forbid")
 	require := o.get("require")
 	when := o.get("when")
-	read := func(key string, n *node) []loop.LevelSet {
+	read := func(key string, n *node) []space.LevelSet {
 		if n == nil {
 			return nil
 		}
@@ -45,12 +46,12 @@ func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Con
 
 // readSets reads a mapping from factor to one or more levels. The result is sorted by factor, so the order in the
 // document does not matter.
-func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSet {
+func (d *document) readSets(s *loop.Space, n *node, field string) []space.LevelSet {
 	if !d.expect(n, mapping, field, "factor: level, or factor: [level, level]", "a mapping") {
 		return nil
 	}
 
-	sets := make([]loop.LevelSet, 0, len(n.keys))
+	sets := make([]space.LevelSet, 0, len(n.keys))
 	for i, key := range n.keys {
 		subfield := field + "." + key.text
 		f := d.resolveFactor(s, key, subfield)
@@ -63,7 +64,7 @@ func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSe
 			d.reject(n.items[i], subfield, "name at least one", "no level of factor %q is named", key.text)
 		}
 
-		set := loop.LevelSet{Factor: f}
+		set := space.LevelSet{Factor: f}
 		seen := make(map[int]bool, len(levelNodes))
 		for _, item := range levelNodes {
 			l := d.resolveLevel(s, f, item, subfield)
@@ -82,6 +83,6 @@ func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSe
 		sets = append(sets, set)
 	}
 
-	lists.SortBy(sets, func(set loop.LevelSet) int { return set.Factor })
+	lists.SortBy(sets, func(set space.LevelSet) int { return set.Factor })
 	return sets
 }

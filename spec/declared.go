@@ -10,6 +10,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/keytag"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // This file reads the keys that a struct declares in its tags, which package keytag describes. A field's type selects
@@ -43,7 +45,7 @@ func (o object) readKeys(to any) {
 		}
 
 		n := o.get(key.Name)
-		request, isRequest := to.(*loop.Request)
+		request, isRequest := to.(*space.Request)
 		switch {
 		case n == nil:
 		case isRequest && key.Name == scenarioWhere && o.space != nil: // this key fills two fields
@@ -62,7 +64,7 @@ func (o object) readKey(key keytag.Key, n *node, field reflect.Value) {
 	case *bool:
 		o.bool(key.Name, to)
 	case *string:
-		if o.readText(n, path, to) && reader == "name" && !loop.ValidName(*to) {
+		if o.readText(n, path, to) && reader == "name" && !sample.ValidName(*to) {
 			o.reject(n, path, invalid.NameRule, "%q is not a name", *to)
 		}
 	case *float64:

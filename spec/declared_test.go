@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -17,16 +19,16 @@ func TestTagsAgreeWithConstants(t *testing.T) {
 		field, tag  string
 		want        float64
 	}{
-		{evidence.Search{}, "Order", "maximum", loop.MaxOrder},
+		{evidence.Search{}, "Order", "maximum", space.MaxOrder},
 		{evidence.Search{}, "Runs", "maximum", evidence.MaxPairedLevels},
-		{loop.Shares{}, "Smallest", "minimum", space.MinShare},
-		{loop.CurriculumSettings{}, "Rounds", "maximum", loop.MaxRounds},
-		{policyDocument{}, "Pins", "limit", loop.MaxOverrides},
-		{policyDocument{}, "Bans", "limit", loop.MaxOverrides},
+		{decide.Shares{}, "Smallest", "minimum", space.MinShare},
+		{decide.CurriculumSettings{}, "Rounds", "maximum", space.MaxRounds},
+		{policyDocument{}, "Pins", "limit", space.MaxOverrides},
+		{policyDocument{}, "Bans", "limit", space.MaxOverrides},
 		{loop.Campaign{}, "UnitSize", "default", loop.DefaultUnitSize},
 		{loop.Campaign{}, "MaxAttempts", "default", loop.DefaultMaxAttempts},
 		{loop.UntilFailure{}, "Confidence", "default", loop.DefaultConfidence},
-		{searchSection{}, "Samples", "limit", float64(loop.MaxQuota - 1)},
+		{searchSection{}, "Samples", "limit", float64(sample.MaxQuota - 1)},
 		{FleetCampaign{}, "UnitSize", "default", loop.DefaultUnitSize},
 		{poolEntry{}, "Count", "limit", maxGPUs},
 	} {

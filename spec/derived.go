@@ -1,17 +1,20 @@
 package spec
 
-import "hone/loop"
+import (
+	"hone/loop"
+	"hone/loop/space"
+)
 
 // readDerived reads a derived label. If levels is omitted, it defaults to the levels that the rules name, in order,
 // followed by that of otherwise.
-func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derived {
-	var out loop.Derived
+func (d *document) readDerived(s *loop.Space, n *node, field string) space.Derived {
+	var out space.Derived
 	o := d.object(n, field, "name", "levels", "rules", "otherwise")
 	o.required().text("name", &out.Name)
 	explicitLevels := o.get("levels") != nil
 
 	positions := make(map[string]int)
-	for path, n := range o.items("levels", loop.MaxLevels) {
+	for path, n := range o.items("levels", space.MaxLevels) {
 		if !d.expectLevelName(n, path) {
 			continue
 		}
@@ -47,8 +50,8 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		return l
 	}
 
-	for path, n := range o.required().items("rules", loop.MaxRules) {
-		var rule loop.DerivedRule
+	for path, n := range o.required().items("rules", space.MaxRules) {
+		var rule space.DerivedRule
 		r := d.object(n, path, "when", "level")
 		if when := r.getRequired("when"); when != nil {
 			rule.When = d.readSets(s, when, r.path("when"))

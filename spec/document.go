@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 // Bounds of a document, checked before a tree is built.
@@ -18,7 +18,7 @@ const (
 	// maxTokens and maxKeys bound the time of the YAML parser, which grows with
 	// the square of the keys of one mapping. A JSON document needs no such bound.
 	maxTokens = 250_000
-	maxKeys   = loop.MaxLevels
+	maxKeys   = space.MaxLevels
 )
 
 // nodeKind is the type of a node.

@@ -8,6 +8,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Fleet describes a hypothetical GPU fleet and its workload, for capacity planning.
@@ -85,8 +86,8 @@ func (f *Fleet) Validate() error {
 
 	for i := range f.Campaigns {
 		c := &f.Campaigns[i]
-		if c.UnitSize < 1 || c.UnitSize > loop.MaxUnit {
-			return invalid.Errorf(indexPath("campaigns", i)+".unit_size", "a unit has 1 to %d samples", loop.MaxUnit)
+		if c.UnitSize < 1 || c.UnitSize > sample.MaxUnit {
+			return invalid.Errorf(indexPath("campaigns", i)+".unit_size", "a unit has 1 to %d samples", sample.MaxUnit)
 		}
 		if reason := f.whyUnrunnable(c.Generator); reason != "" {
 			return &loop.Error{Field: indexPath("campaigns", i) + ".generator", Problem: reason}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/spec"
 )
 
@@ -63,7 +64,7 @@ func FuzzSetOverride(f *testing.F) {
 		f.Add([]byte(doc))
 	}
 
-	o := loop.Override{Slice: map[string]string{"light": "low"}, Share: .1, Reason: "why: \"not\""}
+	o := loopspace.Override{Slice: map[string]string{"light": "low"}, Share: .1, Reason: "why: \"not\""}
 	f.Fuzz(func(t *testing.T, doc []byte) {
 		edited, err := spec.SetOverride(doc, spec.Pins, o)
 		if err != nil {

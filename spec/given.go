@@ -16,7 +16,7 @@ import (
 //	target: {mixture: [{share: 0.3, levels: {light: [0.6, 0.4]}}, ...]}
 //	target: {joint: {factors: [weather, light], rows: [[rain, low, 0.2], ...]}}
 //
-// All three become a [loop.Given]: the distinct rows of shares over a factor's levels, and for each level of its parent
+// All three become a [space.Given]: the distinct rows of shares over a factor's levels, and for each level of its parent
 // the index of a row. For a mixture or a joint table, the parent is the space's hidden class.
 //
 // The readers record errors in the document and continue; a name that does not resolve gives -1. d.nodeByPath maps a
@@ -44,7 +44,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 		return
 	}
 
-	g := &loop.Given{Factor: d.resolveFactor(s, n.keys[0], field)}
+	g := &space.Given{Factor: d.resolveFactor(s, n.keys[0], field)}
 	if g.Factor < 0 {
 		return
 	}
@@ -67,7 +67,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	d.nodeByPath[field] = n
 	d.nodeByPath[field+".of"] = table
 	rows := rowSet{given: g}
-	g.Of = slices.Repeat([]int{loop.None}, len(parent.Levels))
+	g.Of = slices.Repeat([]int{space.None}, len(parent.Levels))
 	for r, key := range table.keys {
 		subfield := field + "." + key.text
 		l := d.resolveLevel(s, g.Factor, key, subfield)
@@ -87,7 +87,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	// Every level of the parent needs a row, unless the factor is absent there. After any other error this is not
 	// reported, because that error may be why the row is missing.
 	for l, r := range g.Of {
-		if r != loop.None || d.failed() || space.AbsentAt(f.When, g.Factor, l) {
+		if r != space.None || d.failed() || space.AbsentAt(f.When, g.Factor, l) {
 			continue
 		}
 		d.reject(table, field, "every level needs its shares", "no shares are given for factor %q where %s is %s",
@@ -159,7 +159,7 @@ func (d *document) checkSum(n *node, field string, shares []float64) bool {
 
 // rowSet deduplicates rows of shares.
 type rowSet struct {
-	given   *loop.Given
+	given   *space.Given
 	indexOf map[string]int
 }
 
@@ -197,7 +197,7 @@ func (d *document) readTarget(s *loop.Space, n *node) {
 		o.rejectKey("joint", "give one of them", "the target is a mixture already")
 	case mixture != nil:
 		d.nodeByPath["classes"] = mixture
-		classes := o.boundedList("mixture", loop.MaxClasses)
+		classes := o.boundedList("mixture", space.MaxClasses)
 		if mixture.kind == sequence && len(classes) == 0 {
 			o.rejectKey("mixture", "name at least one, or leave target out", "there are no classes")
 		}
@@ -269,7 +269,7 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 	}
 }
 
-// dependOnClass makes a factor depend on the mixture's latent class (loop.Hidden). It returns the factor's rows, still
+// dependOnClass makes a factor depend on the mixture's latent class (space.Hidden). It returns the factor's rows, still
 // empty, or nil after recording an error.
 func (d *document) dependOnClass(s *loop.Space, f int, key *node) *rowSet {
 	field := indexPath("factors", f) + ".given"
@@ -282,7 +282,7 @@ func (d *document) dependOnClass(s *loop.Space, f int, key *node) *rowSet {
 	}
 
 	d.nodeByPath[field] = key
-	s.Factors[f].Given = &loop.Given{Factor: loop.Hidden}
+	s.Factors[f].Given = &space.Given{Factor: space.Hidden}
 	return &rowSet{given: s.Factors[f].Given}
 }
 
@@ -297,7 +297,7 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 	// Every factor of the table depends on the class. rowSets is parallel to factors.
 	var factors []int
 	var rowSets []*rowSet
-	for path, key := range o.items("factors", loop.MaxFactors) {
+	for path, key := range o.items("factors", space.MaxFactors) {
 		f := d.resolveFactor(s, key, path)
 		if f < 0 {
 			return
@@ -317,7 +317,7 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 
 	d.nodeByPath["classes"] = o.node
 	seen := make(map[string]bool)
-	for class, n := range o.boundedList("rows", loop.MaxClasses) {
+	for class, n := range o.boundedList("rows", space.MaxClasses) {
 		field := indexPath(o.path("rows"), class)
 		d.nodeByPath[indexPath("classes", class)] = n
 		if n.kind != sequence || len(n.items) != len(factors)+1 {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/spec"
 	"hone/tests/long"
 )
@@ -137,28 +137,28 @@ func TestUnusualSpacesAreTaken(t *testing.T) {
 	long.Medium(t)
 	var many strings.Builder
 	many.WriteString("name: many\nfactors:\n- name: select\n  levels:\n")
-	for l := range loop.MaxLevels {
+	for l := range loopspace.MaxLevels {
 		fmt.Fprintf(&many, "    level-%d: 0.0001\n", l)
 	}
 
 	var full strings.Builder
 	full.WriteString(`{"name":"full","factors":[`)
-	for f := range loop.MaxFactors {
+	for f := range loopspace.MaxFactors {
 		fmt.Fprintf(&full, `{"name":"f%d","levels":[1,2,3],"sticky":50},`, f)
 	}
 
 	full.WriteString(`{}],"derived":[`)
-	for d := range loop.MaxDerived {
+	for d := range loopspace.MaxDerived {
 		fmt.Fprintf(&full, `{"name":"d%d","otherwise":"no","rules":[{"when":{"f%d":1,"f%d":[2,3]},"level":"yes"}]},`, d, d, d+1)
 	}
 
 	full.WriteString(`{}],"protected":[`)
-	for p := range loop.MaxProtected {
+	for p := range loopspace.MaxProtected {
 		fmt.Fprintf(&full, `{"slice":{"f%d":1,"f%d":2},"share":0.01},`, p, p+64)
 	}
 
 	full.WriteString(`{}],"tasks":[`)
-	for i := range loop.MaxTasks {
+	for i := range loopspace.MaxTasks {
 		fmt.Fprintf(&full, `{"name":"t%d","metrics":[{"name":"m%d","better":"lower"},{"name":"n%d","better":"higher"}]},`, i, i, i)
 	}
 

@@ -90,7 +90,7 @@ func FactorOf(space *loop.Space, column string) *loop.Factor {
 
 // LevelNames returns the valid values of a factor: its levels, absent and unknown.
 func LevelNames(factor *loop.Factor) []string {
-	return append(spaces.LevelNames(factor), loop.AbsentName, loop.UnknownName)
+	return append(spaces.LevelNames(factor), spaces.AbsentName, spaces.UnknownName)
 }
 
 // LevelOf returns the name that text refers to: an exact match, a unique match under Fold, or a name for the same

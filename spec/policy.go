@@ -1,13 +1,13 @@
 package spec
 
 import (
-	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/space"
 )
 
 // policyDocument declares the keys of a policy. Pins and bans have different keys, although both are overrides.
 type policyDocument struct {
-	loop.Policy
+	decide.Policy
 	Pins []pinEntry `key:"pins" limit:"100" doc:"Slices that get a fixed share of every training mixture, as their own component, regardless of the evidence. Their shares plus shares.base must be at most 1."`
 	Bans []banEntry `key:"bans" limit:"100" doc:"Slices that are never boosted or probed, including any slice inside them; sample scores do not raise the levels that they name. Their rows still count as evidence."`
 }
@@ -27,25 +27,25 @@ type pinEntry struct {
 }
 
 // override returns the entry as a pin with the given share, or as a ban if that is 0.
-func (e banEntry) override(share float64) loop.Override {
-	return loop.Override{Slice: e.Slice, Share: share, Author: e.Author, Reason: e.Reason, Expires: e.Expires}
+func (e banEntry) override(share float64) space.Override {
+	return space.Override{Slice: e.Slice, Share: share, Author: e.Author, Reason: e.Reason, Expires: e.Expires}
 }
 
-// ParsePolicy parses a policy document. Omitted settings keep their values from loop.DefaultPolicy.
-func ParsePolicy(doc []byte) (loop.Policy, error) {
+// ParsePolicy parses a policy document. Omitted settings keep their values from decide.DefaultPolicy.
+func ParsePolicy(doc []byte) (decide.Policy, error) {
 	d, root, err := openDeclared[policyDocument](doc)
 	if err != nil {
-		return loop.Policy{}, err
+		return decide.Policy{}, err
 	}
 
 	// The objective and the presence of sign_off change defaults, so they are applied before the other keys are read.
-	keys := policyDocument{Policy: loop.DefaultPolicy()}
+	keys := policyDocument{Policy: decide.DefaultPolicy()}
 	p := &keys.Policy
 	objective := "accuracy"
 	root.text("objective", &objective)
 	decide.SetObjective(p, objective)
 	if root.get("sign_off") != nil {
-		p.SignOff = loop.DefaultSignOff()
+		p.SignOff = decide.DefaultSignOff()
 	}
 
 	root.readKeys(&keys)
@@ -60,7 +60,7 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 	}
 
 	if err := d.validated(p.Validate); err != nil {
-		return loop.Policy{}, err
+		return decide.Policy{}, err
 	}
 	return *p, nil
 }
@@ -72,7 +72,7 @@ func (d *document) readTexts(n *node, field, example, mappingDesc, valueDesc str
 		return nil
 	}
 
-	names := make(map[string]string, min(len(n.keys), loop.MaxOrder))
+	names := make(map[string]string, min(len(n.keys), space.MaxOrder))
 	for i, key := range n.keys {
 		subfield := field + "." + key.text
 		d.nodeByPath[subfield] = n.items[i] // lets a later validation error find its line and column

@@ -14,6 +14,8 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 )
 
 // This file edits the pins and bans of a policy document as text, because decoding and encoding it would lose the
@@ -46,13 +48,13 @@ type listEdit struct {
 	// index is the entry to replace or remove, or the one to append after: the last.
 	index int
 	// override is the new entry, unless op is removeEntry.
-	override *loop.Override
+	override *space.Override
 }
 
 // SetOverride writes a pin or a ban into a policy document and preserves every other byte, including comments, order
 // and style. It replaces an existing entry for the same slice. An invalid result is a *loop.Error.
-func SetOverride(doc []byte, list string, o loop.Override) ([]byte, error) {
-	return editOverrides(doc, list, func(overrides *[]loop.Override) (listEdit, error) {
+func SetOverride(doc []byte, list string, o space.Override) ([]byte, error) {
+	return editOverrides(doc, list, func(overrides *[]space.Override) (listEdit, error) {
 		if index := indexOfOverride(*overrides, o.Slice); index >= 0 {
 			(*overrides)[index] = o
 			return listEdit{replaceEntry, index, &o}, nil
@@ -65,7 +67,7 @@ func SetOverride(doc []byte, list string, o loop.Override) ([]byte, error) {
 
 // RemoveOverride takes a pin or a ban out of a policy document.
 func RemoveOverride(doc []byte, list string, slice map[string]string) ([]byte, error) {
-	return editOverrides(doc, list, func(overrides *[]loop.Override) (listEdit, error) {
+	return editOverrides(doc, list, func(overrides *[]space.Override) (listEdit, error) {
 		index := indexOfOverride(*overrides, slice)
 		if index < 0 {
 			return listEdit{}, overrideNotFound(list, slice, *overrides)
@@ -75,11 +77,11 @@ func RemoveOverride(doc []byte, list string, slice map[string]string) ([]byte, e
 	})
 }
 
-func indexOfOverride(overrides []loop.Override, slice map[string]string) int {
-	return slices.IndexFunc(overrides, func(o loop.Override) bool { return maps.Equal(o.Slice, slice) })
+func indexOfOverride(overrides []space.Override, slice map[string]string) int {
+	return slices.IndexFunc(overrides, func(o space.Override) bool { return maps.Equal(o.Slice, slice) })
 }
 
-func overrideNotFound(list string, slice map[string]string, overrides []loop.Override) error {
+func overrideNotFound(list string, slice map[string]string, overrides []space.Override) error {
 	remedy := "there is none"
 	if len(overrides) > 0 {
 		names := lists.Tabulate(min(len(overrides), 5), func(i int) string { return overrides[i].Words() })
@@ -93,13 +95,13 @@ func overrideNotFound(list string, slice map[string]string, overrides []loop.Ove
 	if list == Bans {
 		verb = "banned"
 	}
-	wanted := loop.Override{Slice: slice}
+	wanted := space.Override{Slice: slice}
 	return loop.NotFound(list, "%s is not %s (%s)", wanted.Words(), verb, remedy)
 }
 
 // editOverrides edits one of a policy's lists, Pins or Bans. editParsed changes the parsed list, which gives the
 // intended policy, and returns what it did. The same is then done to the text, which must parse to that policy.
-func editOverrides(doc []byte, list string, editParsed func(*[]loop.Override) (listEdit, error)) ([]byte, error) {
+func editOverrides(doc []byte, list string, editParsed func(*[]space.Override) (listEdit, error)) ([]byte, error) {
 	want, err := ParsePolicy(doc)
 	if err != nil {
 		return nil, err
@@ -134,7 +136,7 @@ func editOverrides(doc []byte, list string, editParsed func(*[]loop.Override) (l
 }
 
 // normalised replaces empty lists with nil, for comparison.
-func normalised(p loop.Policy) loop.Policy {
+func normalised(p decide.Policy) decide.Policy {
 	if len(p.Pins) == 0 {
 		p.Pins = nil
 	}
@@ -306,7 +308,7 @@ func (e *editor) lastLineOfEntry(first int, indent string) int {
 
 // formatOverride formats an override as a list entry. If quoted is set, all keys and strings are in quotes, as JSON
 // requires.
-func formatOverride(o *loop.Override, list string, quoted bool) string {
+func formatOverride(o *space.Override, list string, quoted bool) string {
 	// A string such as true or 12 needs quotes too, or it would not be read as text.
 	scalar := func(s string) string {
 		if !quoted && plainScalar.MatchString(s) && scalarKind(s) == text {

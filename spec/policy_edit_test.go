@@ -10,11 +10,12 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/spec"
 )
 
-func override(share float64, pairs ...string) loop.Override {
-	o := loop.Override{Slice: map[string]string{}, Share: share, Author: "ann", Reason: "why not"}
+func override(share float64, pairs ...string) loopspace.Override {
+	o := loopspace.Override{Slice: map[string]string{}, Share: share, Author: "ann", Reason: "why not"}
 	for i := 0; i < len(pairs); i += 2 {
 		o.Slice[pairs[i]] = pairs[i+1]
 	}
@@ -25,7 +26,7 @@ func override(share float64, pairs ...string) loop.Override {
 func TestEditKeepsTheRest(t *testing.T) {
 	dated := override(.25, "light", "low", "glove", "yes")
 	dated.Reason, dated.Expires = "it: \"breaks\" # often", "2030-01-31"
-	set := func(o loop.Override) func([]byte) ([]byte, error) {
+	set := func(o loopspace.Override) func([]byte) ([]byte, error) {
 		list := spec.Pins
 		if o.Share == 0 {
 			list = spec.Bans
@@ -85,7 +86,7 @@ func TestEditIsRefused(t *testing.T) {
 	pin := override(.1, "light", "low")
 	for name, c := range map[string]struct {
 		doc  string
-		pin  loop.Override
+		pin  loopspace.Override
 		want string
 	}{
 		"too much":           {"name: p\nshares: {base: 0.5}\n", override(.6, "light", "low"), "pins[0].share: with shares.base 0.5 the pins claim 1.1"},
@@ -95,7 +96,7 @@ func TestEditIsRefused(t *testing.T) {
 		"a document's end":   {"name: p\n...\n", pin, ""},
 		"seven predicates":   {"name: p\n", override(.1, "a", "x", "b", "x", "c", "x", "d", "x", "e", "x", "f", "x", "g", "x"), "pins[0].slice: 7 predicates"},
 		"no share":           {"name: p\n", override(0, "light", "low"), "pins[0].share: 0 is not the share"},
-		"no day of the year": {"name: p\n", loop.Override{Slice: pin.Slice, Share: .1, Expires: "2030-02-30"}, `pins[0].expires: "2030-02-30" is not a day`},
+		"no day of the year": {"name: p\n", loopspace.Override{Slice: pin.Slice, Share: .1, Expires: "2030-02-30"}, `pins[0].expires: "2030-02-30" is not a day`},
 	} {
 		got, err := spec.SetOverride([]byte(c.doc), spec.Pins, c.pin)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
@@ -129,7 +130,7 @@ func TestEditsChain(t *testing.T) {
 				list, all, o.Share = spec.Pins, &want.Pins, rapid.SampledFrom([]float64{1e-6, .01, 1. / 30}).Draw(t, "share")
 			}
 
-			at := slices.IndexFunc(*all, func(other loop.Override) bool { return maps.Equal(o.Slice, other.Slice) })
+			at := slices.IndexFunc(*all, func(other loopspace.Override) bool { return maps.Equal(o.Slice, other.Slice) })
 			var next []byte
 			if rapid.Bool().Draw(t, "remove") {
 				next, err = spec.RemoveOverride(doc, list, o.Slice)

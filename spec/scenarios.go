@@ -10,6 +10,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	spaces "hone/loop/space"
 )
 
@@ -49,7 +50,7 @@ func readNamed(names map[string]string, read func(*document, *node) loop.Slice) 
 //
 // Duplicate scenarios are merged into the first, and their counts added. Validation failures are Errors, with line and
 // column.
-func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
+func ParseScenarios(doc []byte, space *loop.Space) ([]spaces.Request, error) {
 	list, err := scenarioList(doc)
 	if err != nil {
 		return nil, err
@@ -63,7 +64,7 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 		d.reject(list, "", example, "no scenario is listed")
 	}
 
-	var requests []loop.Request
+	var requests []spaces.Request
 	seen := make(map[string]int) // the index in requests of each scenario
 	for i, n := range list.items {
 		r, ok := d.readScenario(space, n, indexPath("scenarios", i))
@@ -88,8 +89,8 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 
 // readScenario reads one entry: {where: {...}, count: N}, or the factors beside an optional count. If the space has a
 // factor named where or count, that key is the factor.
-func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.Request, bool) {
-	r := loop.Request{Count: 1}
+func (d *document) readScenario(space *loop.Space, n *node, field string) (spaces.Request, bool) {
+	r := spaces.Request{Count: 1}
 	if !d.expect(n, mapping, field, "for example {light: low, count: 100}", "a mapping from factor to level") {
 		return r, false
 	}
@@ -98,10 +99,10 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 	where := n
 	o := object{document: d, node: n, field: field}
 	if inner := o.get(scenarioWhere); inner != nil && space.Factor(scenarioWhere) < 0 {
-		d.object(n, field, scenarioWhere, scenarioCount).count(scenarioCount, loop.MaxQuota, &r.Count)
+		d.object(n, field, scenarioWhere, scenarioCount).count(scenarioCount, sample.MaxQuota, &r.Count)
 		where = inner
 	} else if space.Factor(scenarioCount) < 0 {
-		o.count(scenarioCount, loop.MaxQuota, &r.Count)
+		o.count(scenarioCount, sample.MaxQuota, &r.Count)
 		where = &node{kind: mapping, line: n.line, column: n.column}
 		for i, k := range n.keys {
 			if k.text != scenarioCount && n.items[i].kind != null {
@@ -119,12 +120,12 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 }
 
 // readWhere reads what a request fixes: levels, ranges of levels and exact values.
-func (d *document) readWhere(space *loop.Space, n *node, field string, r *loop.Request) {
+func (d *document) readWhere(space *loop.Space, n *node, field string, r *spaces.Request) {
 	levels := *n // n without the exact values
 	levels.keys = nil
 	levels.items = nil
 
-	var exact loop.Request
+	var exact spaces.Request
 	for i, key := range n.keys {
 		if !d.readExactValue(space, key.text, n.items[i], field, &exact) {
 			levels.keys = append(levels.keys, key)
@@ -140,7 +141,7 @@ func (d *document) readWhere(space *loop.Space, n *node, field string, r *loop.R
 }
 
 // readExactValue adds n to a request if it is a number for a numeric factor, and reports whether it is.
-func (d *document) readExactValue(space *loop.Space, factor string, n *node, field string, r *loop.Request) bool {
+func (d *document) readExactValue(space *loop.Space, factor string, n *node, field string, r *spaces.Request) bool {
 	f := space.Factor(factor)
 	if f < 0 || !n.isScalar() {
 		return false

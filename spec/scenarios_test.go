@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/spec"
 )
 
@@ -91,6 +91,6 @@ func FuzzScenarios(f *testing.F) {
 				t.Fatalf("%s read back: %v, %v", name, back, err)
 			}
 		}
-		_ = loop.Requested(requests)
+		_ = loopspace.Requested(requests)
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"hone/loop"
+	"hone/loop/decide"
 	"hone/spec"
 
 	"github.com/goccy/go-yaml"
@@ -406,7 +406,7 @@ func TestSchemaKnowsTheStrategies(t *testing.T) {
 	}
 
 	schema := compiled(t)[policy]
-	for _, name := range loop.Strategies() {
+	for _, name := range decide.Strategies() {
 		if err := schema.Validate(map[string]any{"name": "p", "strategy": name}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -7,6 +7,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // ParseSlice parses a slice as users type it: "light=low & speed=40..60". "∧", which package loop prints, may replace
@@ -22,7 +23,7 @@ func ParseSlice(space *loop.Space, input string) (loop.Slice, error) {
 // ParsePredicates parses the syntax of ParseSlice into a mapping from factor to level or range of levels, without a
 // space or a length limit.
 func ParsePredicates(input string) (map[string]string, error) {
-	names := make(map[string]string, loop.MaxOrder)
+	names := make(map[string]string, loopspace.MaxOrder)
 	for _, part := range splitPredicates(input) {
 		factor, level, ok := strings.Cut(part, "=")
 		if !ok {
@@ -89,8 +90,8 @@ func (o object) slice(key string, space *loop.Space) loop.Slice {
 // readSlice reads a mapping from factor to level or range of levels. The caller must run ValidateSlice, directly or by
 // validating the enclosing value.
 func (d *document) readSlice(space *loop.Space, n *node, field string) loop.Slice {
-	if n.kind == mapping && len(n.keys) > loop.MaxOrder {
-		d.reject(n, field, "", "the slice has %d predicates; at most %d are allowed", len(n.keys), loop.MaxOrder)
+	if n.kind == mapping && len(n.keys) > loopspace.MaxOrder {
+		d.reject(n, field, "", "the slice has %d predicates; at most %d are allowed", len(n.keys), loopspace.MaxOrder)
 		return nil
 	}
 	return d.readPredicates(space, n, field)
@@ -114,12 +115,12 @@ func (d *document) readPredicates(space *loop.Space, n *node, field string) loop
 		}
 	}
 
-	lists.SortBy(slice, func(p loop.Predicate) int { return p.Factor })
+	lists.SortBy(slice, func(p loopspace.Predicate) int { return p.Factor })
 	return slice
 }
 
 // predicate reads a level of a factor, or a range of levels: "low..high".
-func (d *document) predicate(space *loop.Space, f int, n *node, field string) (loop.Predicate, bool) {
+func (d *document) predicate(space *loop.Space, f int, n *node, field string) (loopspace.Predicate, bool) {
 	if n.isScalar() && strings.Contains(n.text, "..") {
 		p, err := space.Predicate(field, f, n.text)
 		fieldErr, isInvalid := invalid.As(err)
@@ -129,5 +130,5 @@ func (d *document) predicate(space *loop.Space, f int, n *node, field string) (l
 		return p, !isInvalid
 	}
 	l := d.resolveLevel(space, f, n, field)
-	return loop.Predicate{Factor: f, Level: l}, l >= 0
+	return loopspace.Predicate{Factor: f, Level: l}, l >= 0
 }

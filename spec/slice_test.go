@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/spec"
 
 	"pgregory.net/rapid"
@@ -54,10 +55,10 @@ func TestSlicesRoundTrip(t *testing.T) {
 	s := exampleSpace(t)
 	rapid.Check(t, func(t *rapid.T) {
 		slice := loop.Slice{}
-		for _, f := range rapid.Permutation([]int{0, 1, 2, 3, 4, 5, 6, 7, 8}).Draw(t, "factors")[:rapid.IntRange(1, loop.MaxOrder).Draw(t, "order")] {
+		for _, f := range rapid.Permutation([]int{0, 1, 2, 3, 4, 5, 6, 7, 8}).Draw(t, "factors")[:rapid.IntRange(1, loopspace.MaxOrder).Draw(t, "order")] {
 			levels := len(s.Factors[f].Levels)
-			p := loop.Predicate{Factor: f, Level: rapid.IntRange(0, levels-1).Draw(t, "level")}
-			if s.Factors[f].Kind != loop.Categorical {
+			p := loopspace.Predicate{Factor: f, Level: rapid.IntRange(0, levels-1).Draw(t, "level")}
+			if s.Factors[f].Kind != loopspace.Categorical {
 				p.Run = rapid.IntRange(0, levels-1-p.Level).Draw(t, "run")
 			}
 			slice = slice.With(p)
@@ -92,7 +93,7 @@ protected: [{slice: {speed: 20..60, light: low}, share: 0.1}]
 		t.Fatal(err)
 	}
 
-	wet, fast := loop.Predicate{Factor: 1, Level: 2, Run: 1}, loop.Predicate{Factor: 2, Level: 1, Run: 1}
+	wet, fast := loopspace.Predicate{Factor: 1, Level: 2, Run: 1}, loopspace.Predicate{Factor: 2, Level: 1, Run: 1}
 	if !space.Risks[0].Slice.Equal(loop.Slice{wet}) || !space.Protected[0].Slice.Equal(loop.Slice{{Factor: 0, Level: 0}, fast}) {
 		t.Errorf("%+v, %+v", space.Risks, space.Protected)
 	}

@@ -29,11 +29,11 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 	root.required().text("name", &s.Name)
 	root.text("description", &s.Description)
 	root.text("owner", &s.Owner)
-	choose(root, "approve", "an approval mode", &s.Approve, loop.ApproveRequired)
+	choose(root, "approve", "an approval mode", &s.Approve, space.ApproveRequired)
 	choose(root, "visibility", "a visibility", &s.Visibility, "public", "private")
 	// This key has no effect. Stored documents have it, and are parsed again for a rollback or a retarget.
 	choose(root, "store_answers", "a way of storing answers", &s.StoreAnswers, space.AnswersOnce)
-	for i, n := range root.required().boundedList("factors", loop.MaxFactors) {
+	for i, n := range root.required().boundedList("factors", space.MaxFactors) {
 		s.Factors = append(s.Factors, d.readFactor(&s, n, indexPath("factors", i)))
 		d.readGiven(&s, i, n) // shares that depend on an earlier factor
 	}
@@ -48,23 +48,23 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 		d.readTarget(&s, target)
 	}
 
-	for path, n := range root.items("constraints", loop.MaxConstraints) {
+	for path, n := range root.items("constraints", space.MaxConstraints) {
 		s.Constraints = append(s.Constraints, d.readConstraint(&s, n, path))
 	}
 
 	// Retired levels become further constraints, after those of the document.
-	for i, n := range root.boundedList("factors", loop.MaxFactors) {
+	for i, n := range root.boundedList("factors", space.MaxFactors) {
 		d.readRetired(&s, i, n)
 	}
 
-	for path, n := range root.items("risks", loop.MaxRisks) {
-		risk := loop.Risk{}
+	for path, n := range root.items("risks", space.MaxRisks) {
+		risk := space.Risk{}
 		risk.Slice, risk.Reason = d.readWeightedSlice(&s, n, path, "weight", &risk.Weight)
 		s.Risks = append(s.Risks, risk)
 	}
 
-	for path, n := range root.items("protected", loop.MaxProtected) {
-		protected := loop.Protected{}
+	for path, n := range root.items("protected", space.MaxProtected) {
+		protected := space.Protected{}
 		protected.Slice, protected.Reason = d.readWeightedSlice(&s, n, path, "share", &protected.Share)
 		s.Protected = append(s.Protected, protected)
 	}
@@ -73,11 +73,11 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 		s.FailureLimits = append(s.FailureLimits, d.readFailureLimit(&s, n, path))
 	}
 
-	for path, n := range root.items("derived", loop.MaxDerived) {
+	for path, n := range root.items("derived", space.MaxDerived) {
 		s.Derived = append(s.Derived, d.readDerived(&s, n, path))
 	}
 
-	for path, n := range root.items("tasks", loop.MaxTasks) {
+	for path, n := range root.items("tasks", space.MaxTasks) {
 		s.Tasks = append(s.Tasks, d.readTask(n, path))
 	}
 	if err := d.validated(s.Validate); err != nil {
@@ -129,14 +129,14 @@ func (d *document) readSliceWithClass(s *loop.Space, n *node, field string) (sli
 }
 
 // integerKind is how a document declares a numeric factor with [loop.Factor.Integer].
-const integerKind loop.Kind = "integer"
+const integerKind space.Kind = "integer"
 
 // constantFactor stands for an empty list of factors.
 const constantFactor = "{name: variant, levels: [default]}"
 
 // readFactor reads a factor. s holds the preceding factors, which its condition may refer to.
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {
-	f := loop.Factor{Kind: loop.Categorical}
+	f := loop.Factor{Kind: space.Categorical}
 	o := d.object(n, field, "name", "kind", "levels", "edges", "range", "target", "when", "given", "scale", "pin",
 		"sticky", "tilt", "was", "retired", "earlier", "assets", "camera", "limits")
 	if !o.present() {
@@ -149,15 +149,15 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 
 	// Edges or a range make the factor numeric by default.
 	if o.get("edges") != nil || o.get("range") != nil {
-		f.Kind = loop.Numeric
+		f.Kind = space.Numeric
 	}
-	choose(o, "kind", "a kind", &f.Kind, loop.Categorical, loop.Ordinal, loop.Numeric, integerKind)
+	choose(o, "kind", "a kind", &f.Kind, space.Categorical, space.Ordinal, space.Numeric, integerKind)
 	if f.Kind == integerKind {
-		f.Kind = loop.Numeric
+		f.Kind = space.Numeric
 		f.Integer = true
 	}
 
-	choose(o, "scale", "a scale", &f.Scale, loop.Linear, loop.Log, loop.Circular)
+	choose(o, "scale", "a scale", &f.Scale, space.Linear, space.Log, space.Circular)
 	o.smallCount("sticky", math.MaxInt32, &f.Sticky)
 	if o.get("tilt") != nil { // nil, the default, differs from both true and false
 		f.Tilt = new(bool)
@@ -206,13 +206,13 @@ func (d *document) readFactorLevels(o object, f *loop.Factor) {
 	switch {
 	case bounds != nil && (levels != nil || edges != nil):
 		o.rejectKey("range", "give only one of levels, edges and range", "the factor has levels already")
-	case bounds != nil && f.Kind != loop.Numeric:
+	case bounds != nil && f.Kind != space.Numeric:
 		o.rejectKey("range", "set kind: numeric, or name levels", "only a numeric factor has a range")
 	case bounds != nil:
 		f.Levels = d.readRange(o, bounds, f)
 	case levels != nil && edges != nil:
 		o.rejectKey("edges", "give either levels or edges", "the factor has levels already")
-	case edges != nil && f.Kind != loop.Numeric:
+	case edges != nil && f.Kind != space.Numeric:
 		o.rejectKey("edges", "set kind: numeric, or name levels", "only a numeric factor has edges")
 	case edges != nil:
 		f.Levels = d.readBins(o, edges)
@@ -225,7 +225,7 @@ func (d *document) readFactorLevels(o object, f *loop.Factor) {
 		}
 		f.Levels = d.readLevels(o, levels)
 	case o.get("assets") != nil:
-		f.Levels = []loop.Level{{Name: loop.AnyAsset, Target: 1}}
+		f.Levels = []loop.Level{{Name: space.AnyAsset, Target: 1}}
 	default:
 		d.reject(o.node, o.path("levels"), "name levels, or give edges or a range", "the factor has no levels")
 	}
@@ -244,7 +244,7 @@ func (d *document) readRetired(s *loop.Space, i int, n *node) {
 		return
 	}
 
-	set := loop.LevelSet{Factor: i}
+	set := space.LevelSet{Factor: i}
 	for l, item := range retired.items {
 		level := d.resolveLevelOf(&s.Factors[i], item, indexPath(field, l))
 		if level >= 0 {
@@ -255,7 +255,7 @@ func (d *document) readRetired(s *loop.Space, i int, n *node) {
 	slices.Sort(set.Levels)
 
 	// A constraint without Then forbids its When.
-	s.Constraints = append(s.Constraints, loop.Constraint{When: []loop.LevelSet{set}})
+	s.Constraints = append(s.Constraints, space.Constraint{When: []space.LevelSet{set}})
 }
 
 // readLevels reads levels as a mapping from name to share, as a list of names,
@@ -342,8 +342,8 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 		d.reject(n, field, "for example [0, 10, 20]", "a list of two or more edges is expected")
 		return nil
 	}
-	if len(n.items) > loop.MaxLevels+1 {
-		d.reject(n, field, "", "more than %d edges", loop.MaxLevels+1)
+	if len(n.items) > space.MaxLevels+1 {
+		d.reject(n, field, "", "more than %d edges", space.MaxLevels+1)
 		return nil
 	}
 

@@ -14,8 +14,8 @@ import (
 //
 // The key match names factors with which the drawn asset must agree. A mapping gives, for each, the SQL expression of
 // an asset's level. With a list, that level is the asset's attribute of the factor's name.
-func (d *document) readAssets(s *loop.Space, n *node, field string) *loop.AssetQuery {
-	q := &loop.AssetQuery{}
+func (d *document) readAssets(s *loop.Space, n *node, field string) *space.AssetQuery {
+	q := &space.AssetQuery{}
 	if n.isScalar() {
 		q.Where = n.text
 		return q
@@ -35,7 +35,7 @@ func (d *document) readAssets(s *loop.Space, n *node, field string) *loop.AssetQ
 	}
 
 	for i, item := range match.items {
-		var m loop.AssetMatch
+		var m space.AssetMatch
 		if match.kind == mapping {
 			m.Factor = d.resolveFactor(s, match.keys[i], o.path("match"))
 			d.readText(item, o.path("match"), &m.Level)

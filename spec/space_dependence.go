@@ -7,6 +7,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file prepares a space's document for SetTarget (space_target.go), which replaces numbers in the text: it adds
@@ -56,11 +57,11 @@ func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 }
 
 // hasParentFactor reports whether a factor's shares depend on another factor, rather than on the hidden class.
-func hasParentFactor(f *loop.Factor) bool { return f.Given != nil && f.Given.Factor != loop.Hidden }
+func hasParentFactor(f *loop.Factor) bool { return f.Given != nil && f.Given.Factor != space.Hidden }
 
 // sameDependence reports whether old, which may be nil, has the same parent as next, and assigns rows to its levels in
 // the same way.
-func sameDependence(old, next *loop.Given) bool {
+func sameDependence(old, next *space.Given) bool {
 	return old != nil && old.Factor == next.Factor && slices.Equal(old.Of, next.Of)
 }
 
@@ -89,7 +90,7 @@ func (e *editor) addGiven(factor *node, next *loop.Space, f int) []textEdit {
 	parent := &next.Factors[g.Factor]
 	var rows []string
 	for l, r := range g.Of {
-		if r != loop.None {
+		if r != space.None {
 			rows = append(rows, e.entry(parent.Levels[l].Name, shareList(g.Rows[r])))
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/loop"
+	"hone/loop/space"
 )
 
 // However a factor is written, it can be given another one, and given shares for its bins;
@@ -44,7 +44,7 @@ func TestSetTargetRestructures(t *testing.T) {
 			switch {
 			case dependent:
 				w.Levels[0].Target, w.Levels[1].Target = 0, 0
-				w.Given = &loop.Given{Factor: 1, Of: []int{0, 1}, Rows: [][]float64{{.25, .75}, {1, 0}}}
+				w.Given = &space.Given{Factor: 1, Of: []int{0, 1}, Rows: [][]float64{{.25, .75}, {1, 0}}}
 			case w.Given == nil:
 				w.Levels[0].Target, w.Levels[1].Target = .25, .75
 			}

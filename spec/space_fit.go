@@ -12,6 +12,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/ranges"
 	"hone/loop/space"
 )
@@ -48,7 +49,7 @@ func FitSpace(doc []byte, round *loop.Round) ([]byte, error) {
 	doc = withoutFitComments(doc)
 
 	// Edit one factor after another, and keep any of the user's comments that an edit removes.
-	x := &fitting{original: &original, tilt: round.Tilt, extensions: loop.NarrowRanges(&original, round)}
+	x := &fitting{original: &original, tilt: round.Tilt, extensions: decide.NarrowRanges(&original, round)}
 	comments := make([][]string, len(original.Factors))
 	for _, f := range factors {
 		edited, notes := x.fit(doc, f)
@@ -70,9 +71,9 @@ const (
 // fitting writes a tilt into a space's document.
 type fitting struct {
 	original *loop.Space
-	tilt     *loop.Tilt
+	tilt     *space.Tilt
 	// extensions is the advice to extend ranges. The document only mentions it, because no sample has tried such values.
-	extensions []loop.NarrowRange
+	extensions []decide.NarrowRange
 }
 
 // fit edits one factor, and returns the whole document. The notes describe the edit, as sentences that lack the factor
@@ -162,11 +163,11 @@ func (x *fitting) flooredShares(h ranges.Histogram, positions []float64) []float
 }
 
 // sharesByStratum returns the factor's tilted shares, conditional on the stratifying factor.
-func (x *fitting) sharesByStratum(f *ranges.Factor, positions []float64) *loop.Given {
-	given := &loop.Given{Factor: *x.tilt.By}
+func (x *fitting) sharesByStratum(f *ranges.Factor, positions []float64) *space.Given {
+	given := &space.Given{Factor: *x.tilt.By}
 	rows := rowSet{given: given}
 	for stratum := range x.original.Factors[given.Factor].Levels {
-		row := loop.None
+		row := space.None
 		if !space.AbsentAt(f.When, given.Factor, stratum) {
 			row = rows.add(x.flooredShares(f.In(stratum), positions))
 		}
@@ -217,7 +218,7 @@ func (x *fitting) keepsStrata(next *loop.Space) bool {
 	}
 
 	// A tilt without odds changes nothing, but its distribution has the strata's shares under the constraints.
-	strata := &loop.Tilt{By: x.tilt.By}
+	strata := &space.Tilt{By: x.tilt.By}
 	target := space.TargetMarginals(x.original)
 	before, err := space.NewFeasibility(x.original).Distribution(target, strata)
 	if err != nil {

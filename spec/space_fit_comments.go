@@ -14,6 +14,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/ranges"
 	"hone/loop/roundnote"
 	"hone/loop/space"
@@ -60,7 +61,7 @@ func (x *fitting) rangeNotes(f *ranges.Factor, rebinned bool) (notes []string) {
 		}
 	}
 
-	if advice := lists.Find(x.extensions, func(n *loop.NarrowRange) bool { return n.Factor == f.Name }); advice != nil {
+	if advice := lists.Find(x.extensions, func(n *decide.NarrowRange) bool { return n.Factor == f.Name }); advice != nil {
 		notes = append(notes, fmt.Sprintf("piles up at an end: use %s to %s, if the generator supports such values.",
 			humanize.Edge(advice.Low), humanize.Edge(advice.High)))
 	}

@@ -11,14 +11,14 @@ import (
 )
 
 // fitted fits a document to a tilt of the factor x, whose strata are the levels of the factor class, if there is one.
-func fitted(t *testing.T, doc string, x loop.TiltedFactor) (string, *loop.Factor) {
+func fitted(t *testing.T, doc string, x space.TiltedFactor) (string, *loop.Factor) {
 	t.Helper()
 	s, err := ParseSpace([]byte(doc))
 	if err != nil {
 		t.Fatal(err)
 	}
 	x.Factor = s.Factor("x")
-	tilt := &loop.Tilt{Floor: .02, Steps: 3, Factors: []loop.TiltedFactor{x}}
+	tilt := &space.Tilt{Floor: .02, Steps: 3, Factors: []space.TiltedFactor{x}}
 	if by := s.Factor("class"); by >= 0 {
 		tilt.By = &by
 	}
@@ -35,7 +35,7 @@ func fitted(t *testing.T, doc string, x loop.TiltedFactor) (string, *loop.Factor
 }
 
 // secondQuarter moves nearly all values of two bins into the upper half of the first.
-var secondQuarter = loop.TiltedFactor{Odds: [][]float64{{1, 1e-4}}, Shape: [][]float64{{1e-4, 1, 1, 1}}}
+var secondQuarter = space.TiltedFactor{Odds: [][]float64{{1, 1e-4}}, Shape: [][]float64{{1e-4, 1, 1, 1}}}
 
 func TestFitSpaceNarrowsInsideABinInAnyLayout(t *testing.T) {
 	const block = "name: s\ndescription: |\n  # fitted: text\nfactors:\n- name: x\n  edges:\n  - 0\n  - 4\n  - 8"
@@ -120,7 +120,7 @@ func TestFitSpaceWritesShares(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			text, _ := fitted(t, "name: s\nfactors:\n"+c.factors, loop.TiltedFactor{Odds: c.odds})
+			text, _ := fitted(t, "name: s\nfactors:\n"+c.factors, space.TiltedFactor{Odds: c.odds})
 			if !strings.Contains(text, c.want) {
 				t.Errorf("want %s:\n%s", c.want, text)
 			}

@@ -14,6 +14,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // MaxAssetLevels is the most assets that become levels of their factor without being named in the document.
@@ -93,7 +94,7 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 		return nil, err
 	}
 
-	out.Space.Assets = &loop.AssetList{}
+	out.Space.Assets = &loopspace.AssetList{}
 	for f, rows := range results {
 		if rows == nil {
 			continue
@@ -114,9 +115,9 @@ var sqlFiles embed.FS
 var queries = sqlfile.MustParse(sqlFiles)
 
 // runAssetQuery returns the assets that a query matches: at least one, or an error.
-func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (rows []assetRow, err error) {
+func runAssetQuery(q *loopspace.AssetQuery, run func(query string) ([]byte, error)) (rows []assetRow, err error) {
 	// m.Level is the user's SQL for an asset's level of a matched factor. The newline ends any comment in it.
-	levels := lists.Map(q.Match, func(m loop.AssetMatch) string { return "(" + m.Level + "\n)::VARCHAR" })
+	levels := lists.Map(q.Match, func(m loopspace.AssetMatch) string { return "(" + m.Level + "\n)::VARCHAR" })
 	result, err := run(queries.Text("matching_assets", strings.Join(levels, ", "), q.Where))
 	if err != nil {
 		return nil, err
@@ -146,7 +147,7 @@ func assignCells(s *loop.Space, f int, rows []assetRow) {
 
 	// Index the levels of f and of its matched factors by name.
 	codesByName := make(map[int]map[string]loop.Code)
-	for _, m := range append([]loop.AssetMatch{{Factor: f}}, factor.Assets.Match...) {
+	for _, m := range append([]loopspace.AssetMatch{{Factor: f}}, factor.Assets.Match...) {
 		codesByName[m.Factor] = map[string]loop.Code{}
 		for l, level := range s.Factors[m.Factor].Levels {
 			codesByName[m.Factor][level.Name] = loop.Code(l)
@@ -160,7 +161,7 @@ func assignCells(s *loop.Space, f int, rows []assetRow) {
 				return c
 			}
 		}
-		return loop.Unknown
+		return loopspace.Unknown
 	}
 
 	// Find each asset's cell. Its level of f is the one with its own name or, failing that, the catch-all level that
@@ -169,9 +170,9 @@ func assignCells(s *loop.Space, f int, rows []assetRow) {
 	codes := make([]loop.Code, len(s.Factors))
 	for i := range rows {
 		row := &rows[i]
-		codes[f] = firstLevel(f, row.Name, loop.AnyAsset, loop.OtherAssets)
+		codes[f] = firstLevel(f, row.Name, loopspace.AnyAsset, loopspace.OtherAssets)
 		for k, m := range factor.Assets.Match {
-			codes[m.Factor] = loop.Unknown
+			codes[m.Factor] = loopspace.Unknown
 			if row.Levels[k] != nil {
 				codes[m.Factor] = firstLevel(m.Factor, *row.Levels[k])
 			}
@@ -189,8 +190,8 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 
 	assignCells(s, f, rows)
 	rows = slices.DeleteFunc(rows, func(row assetRow) bool { return row.cell < 0 })
-	if s.Assets.Rows+int64(len(rows)) > loop.MaxListed {
-		return invalid.Errorf("", "the space would have more than %d assets", loop.MaxListed).
+	if s.Assets.Rows+int64(len(rows)) > loopspace.MaxListed {
+		return invalid.Errorf("", "the space would have more than %d assets", loopspace.MaxListed).
 			WithRemedy("select fewer")
 	}
 
@@ -226,7 +227,7 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 
 	if empty != nil {
 		// Leave f's only level out of the message, if the matched factors' levels describe the cell.
-		empty = slices.DeleteFunc(empty, func(p loop.Predicate) bool {
+		empty = slices.DeleteFunc(empty, func(p loopspace.Predicate) bool {
 			return p.Factor == f && len(factor.Levels) == 1 && len(factor.Assets.Match) > 0
 		})
 		return invalid.Errorf("", "none of the %d assets that the query matches has %s", numQueried, s.Describe(empty)).

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/decide"
+	loopevidence "hone/loop/evidence"
 	"hone/loop/space"
 )
 
@@ -56,7 +58,7 @@ func TestFewAssetsBecomeLevels(t *testing.T) {
 			t.Errorf("%v: the document is\n%s", err, frozen.Document)
 		}
 		many, err := FreezeAssets([]byte(doc), catalogue(MaxAssetLevels+1))
-		if err != nil || string(many.Document) != doc || many.Space.Factors[0].Level(loop.AnyAsset) != 0 {
+		if err != nil || string(many.Document) != doc || many.Space.Factors[0].Level(space.AnyAsset) != 0 {
 			t.Errorf("with many assets: %v", err)
 		}
 	}
@@ -152,14 +154,14 @@ func BenchmarkDecideAssets(b *testing.B) {
 				b.Fatal(err)
 			}
 
-			space, policy, evidence, random := &frozen.Space, loop.DefaultPolicy(), &loop.Evidence{}, rand.New(rand.NewPCG(1, 2))
+			space, policy, evidence, random := &frozen.Space, decide.DefaultPolicy(), &loop.Evidence{}, rand.New(rand.NewPCG(1, 2))
 			scenarios, err := space.Draw(nil, 20_000, 1)
 			if err != nil {
 				b.Fatal(err)
 			}
 
 			for _, s := range scenarios {
-				line := loop.Line{Codes: s.Codes, Source: loop.SourceTarget, Origin: loop.Synthetic, Rows: 1}
+				line := loopevidence.Line{Codes: s.Codes, Source: space.SourceTarget, Origin: loopevidence.Synthetic, Rows: 1}
 				if random.Float64() < 0.05 || s.Codes[0] == 1 && s.Codes[5] == 2 && random.Float64() < 0.6 {
 					line.Failures = 1
 				}
@@ -172,7 +174,7 @@ func BenchmarkDecideAssets(b *testing.B) {
 			began := cpuTime()
 
 			for b.Loop() {
-				if round, err = loop.Decide(space, &policy, nil, evidence, loop.Budget{Campaign: "c", Number: 1, Train: 100_000, Revision: loop.MainEffects}, 1); err != nil || len(round.Components) < 2 {
+				if round, err = decide.Decide(space, &policy, nil, evidence, space.Budget{Campaign: "c", Number: 1, Train: 100_000, Revision: space.MainEffects}, 1); err != nil || len(round.Components) < 2 {
 					b.Fatal(err, round.Components)
 				}
 			}

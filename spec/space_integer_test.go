@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/space"
 )
 
@@ -111,7 +111,7 @@ func TestWideningAnIntegerFactorIncludesTheNewEnd(t *testing.T) {
 	} {
 		edits := Widen(spaceWithFactor("kind: integer, "+keys), "x", 1, 7)
 
-		if len(edits) != 1 || edits[0] != (loop.SpaceEdit{Line: 4, Text: want}) {
+		if len(edits) != 1 || edits[0] != (decide.SpaceEdit{Line: 4, Text: want}) {
 			t.Errorf("%s: got %v, want %s", keys, edits, want)
 		}
 	}

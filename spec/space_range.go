@@ -8,6 +8,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // rangeBins is the number of bins of a factor that is declared by its range. Documents name these bins, so neither
@@ -39,7 +40,7 @@ func (d *document) readRange(o object, n *node, f *loop.Factor) []loop.Level {
 		d.reject(n, field, "write [low, high]", "%s is not above %s", n.items[1].text, n.items[0].text)
 		return nil
 	}
-	if scale == loop.Log && low <= 0 {
+	if scale == space.Log && low <= 0 {
 		d.reject(n, field, "start above 0, or remove scale: log", "a log scale cannot start at %s", n.items[0].text)
 		return nil
 	}
@@ -70,7 +71,7 @@ func (d *document) readRange(o object, n *node, f *loop.Factor) []loop.Level {
 }
 
 // readLimits reads the value of a factor's key limits, in which null is an open end.
-func (d *document) readLimits(n *node, field string) *loop.Limits {
+func (d *document) readLimits(n *node, field string) *space.Limits {
 	if n.kind != sequence || len(n.items) != 2 {
 		d.reject(n, field, "for example [0, 255], or [0, null] for no upper limit", "a list of two limits is expected")
 		return nil
@@ -83,13 +84,13 @@ func (d *document) readLimits(n *node, field string) *loop.Limits {
 		}
 		return &limit
 	}
-	return &loop.Limits{Low: readEnd(0), High: readEnd(1)}
+	return &space.Limits{Low: readEnd(0), High: readEnd(1)}
 }
 
 // rangeEdges divides a range into bins of about equal width on the scale. Each inner edge is rounded to the second
 // significant digit of its bin's width.
-func rangeEdges(low, high float64, scale loop.Scale) []float64 {
-	whole := loop.Factor{Kind: loop.Numeric, Scale: scale, Levels: []loop.Level{{Low: low, High: high}}}
+func rangeEdges(low, high float64, scale space.Scale) []float64 {
+	whole := loop.Factor{Kind: space.Numeric, Scale: scale, Levels: []loop.Level{{Low: low, High: high}}}
 
 	// The range is taken as a single bin, in which Value maps a position from 0 to 2^32 to a value on the scale.
 	exactEdge := func(i uint64) float64 {
@@ -101,7 +102,7 @@ func rangeEdges(low, high float64, scale loop.Scale) []float64 {
 	for i := uint64(1); i < rangeBins; i++ {
 		edge := exactEdge(i)
 		size := exactEdge(i+1) - edge
-		if scale == loop.Log {
+		if scale == space.Log {
 			size = min(size, edge)
 		}
 		// The margin keeps a size of 0.999… from getting one more digit than a size of 1.
@@ -112,8 +113,8 @@ func rangeEdges(low, high float64, scale loop.Scale) []float64 {
 }
 
 // widthOnScale is the length of an interval on a scale.
-func widthOnScale(low, high float64, scale loop.Scale) float64 {
-	if scale == loop.Log {
+func widthOnScale(low, high float64, scale space.Scale) float64 {
+	if scale == space.Log {
 		return math.Log(high / low)
 	}
 	return high - low

@@ -7,6 +7,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // SetTarget writes next's target shares into the document of another version of the space, and preserves every other
@@ -196,7 +197,7 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 		changes = append(changes, e.editNumber(share, next.Classes[k]))
 		for i, key := range levels.keys {
 			f := next.Factor(key.text)
-			if f < 0 || next.Factors[f].Given == nil || next.Factors[f].Given.Factor != loop.Hidden {
+			if f < 0 || next.Factors[f].Given == nil || next.Factors[f].Given.Factor != space.Hidden {
 				return nil, false
 			}
 			g := next.Factors[f].Given

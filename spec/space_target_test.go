@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // A target that moves leaves a document as its author wrote it, but for the shares.
@@ -140,7 +140,7 @@ factors:
 			t.Fatal(err)
 		}
 
-		drift, err := space.Drift([]loop.Sighting{{Factor: 0, Value: "low", Things: 8e8}, {Factor: 0, Value: "day", Things: 2e8}})
+		drift, err := space.Drift([]loopspace.Sighting{{Factor: 0, Value: "low", Things: 8e8}, {Factor: 0, Value: "day", Things: 2e8}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/ranges"
 	"hone/loop/space"
 )
@@ -24,9 +25,9 @@ const (
 //
 // The edited document is valid. Widen returns nil if it would not be, or if the edits are too many or too long to make
 // by hand.
-func Widen(doc []byte, factor string, low, high float64) []loop.SpaceEdit {
+func Widen(doc []byte, factor string, low, high float64) []decide.SpaceEdit {
 	edits, edited := widen(doc, factor, low, high)
-	tooLong := func(e loop.SpaceEdit) bool { return len(e.Text) > maxEditBytes }
+	tooLong := func(e decide.SpaceEdit) bool { return len(e.Text) > maxEditBytes }
 	if len(edits) > maxEdits || slices.ContainsFunc(edits, tooLong) {
 		return nil
 	}
@@ -37,10 +38,10 @@ func Widen(doc []byte, factor string, low, high float64) []loop.SpaceEdit {
 }
 
 // widen returns the edits in the document's order, and the edited document.
-func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []byte) {
+func widen(doc []byte, factor string, low, high float64) ([]decide.SpaceEdit, []byte) {
 	s, err := ParseSpace(doc)
 	f := s.Factor(factor)
-	if err != nil || f < 0 || s.Factors[f].Kind != loop.Numeric {
+	if err != nil || f < 0 || s.Factors[f].Kind != space.Numeric {
 		return nil, nil
 	}
 	e, err := newEditor(doc)
@@ -69,12 +70,12 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 
 	// List the changes by line, for the user.
 	lists.SortBy(w.changes, func(c textEdit) int { return c.from })
-	var edits []loop.SpaceEdit
+	var edits []decide.SpaceEdit
 	for i, c := range w.changes {
 		if c.to < c.from || (i > 0 && c.from < w.changes[i-1].to) { // overlapping edits would corrupt the document
 			return nil, nil
 		}
-		edits = append(edits, loop.SpaceEdit{Line: e.line(c.from) + 1, Text: c.text})
+		edits = append(edits, decide.SpaceEdit{Line: e.line(c.from) + 1, Text: c.text})
 	}
 	return edits, applyEdits(doc, w.changes)
 }
@@ -131,7 +132,7 @@ func (w *widening) cutLevels(low, high float64) {
 
 // extendRange edits only the key range, which moves all bins. It returns nil if the factor lacks that key, or if the
 // document names the bins or gives their shares.
-func (w *widening) extendRange(factor *node) ([]loop.SpaceEdit, []byte) {
+func (w *widening) extendRange(factor *node) ([]decide.SpaceEdit, []byte) {
 	if child(factor, "range") == nil || child(factor, "target") != nil || w.factor.Given != nil {
 		return nil, nil
 	}
@@ -143,7 +144,7 @@ func (w *widening) extendRange(factor *node) ([]loop.SpaceEdit, []byte) {
 	if _, err := ParseSpace(edited); err != nil { // for example, the document names a bin that no longer exists
 		return nil, nil
 	}
-	return []loop.SpaceEdit{{Line: w.line(change.from) + 1, Text: change.text}}, edited
+	return []decide.SpaceEdit{{Line: w.line(change.from) + 1, Text: change.text}}, edited
 }
 
 // rewriteAll rewrites everything that lists the levels of the widened factor, whose index is f: the factor itself,
@@ -167,7 +168,7 @@ func (w *widening) rewriteAll(f int) {
 			w.rewriteSets(rule, "when")
 		}
 	}
-	if g := w.factor.Given; g != nil && g.Factor == loop.Hidden {
+	if g := w.factor.Given; g != nil && g.Factor == space.Hidden {
 		w.rewriteClasses(child(w.root, "target"))
 	}
 }
@@ -249,7 +250,7 @@ func (w *widening) rewriteGiven(n *node, f *loop.Factor) {
 	for l, r := range f.Given.Of {
 		name := parent.Levels[l].Name
 		switch {
-		case r == loop.None: // f is absent at this level
+		case r == space.None: // f is absent at this level
 		case f == w.factor: // each row gets entries for the new levels
 			rows = append(rows, w.entry(name, shareList(w.splitShares(f.Given.Rows[r]))))
 		default: // each new level of the parent gets a copy of its neighbour's row

@@ -6,7 +6,6 @@ import (
 	"math"
 	"regexp"
 
-	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/space"
 )
@@ -48,7 +47,7 @@ func (l labelCounts) largestMargin() float64 { return minChanceMargin * (1 - l.L
 // or if a side is worse than always predicting the most frequent class. quotaBy is that key of the campaigns.
 func (r *Result) ChanceWarning(ctx context.Context, quotaBy string) (string, error) {
 	isAccuracy := accuracyName.MatchString(r.Metric)
-	isKnown := r.Direction == loop.Higher && (isAccuracy || detectionName.MatchString(r.Metric))
+	isKnown := r.Direction == space.Higher && (isAccuracy || detectionName.MatchString(r.Metric))
 	if !isKnown || (r.Examples > 0 && r.Examples < minChanceExamples) {
 		return "", nil
 	}

@@ -11,7 +11,6 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/space"
 )
 
@@ -92,7 +91,7 @@ func (r *Request) sliceFigures(ctx context.Context, out *Result) (cells []cell, 
 	if out.wholeSet {
 		// A trainer may name the classes' metric differently from the whole set's, as with AP and mAP.
 		for _, metric := range append([]string{r.Criterion.Metric}, space.MetricNames(r.Space, *r.Task)...) {
-			request.Criterion = &loop.Criterion{Metric: metric}
+			request.Criterion = &space.Criterion{Metric: metric}
 			cells, err = request.classCells(ctx, &out.Set)
 			if err != nil || len(cells) > 0 {
 				_, figure.Direction = request.describeFigure()
@@ -102,7 +101,7 @@ func (r *Request) sliceFigures(ctx context.Context, out *Result) (cells []cell, 
 		}
 		request.Criterion = nil // the outcomes of single examples, if there are any, show their accuracy
 	} else if c := r.Criterion; c != nil {
-		request.Criterion = &loop.Criterion{Metric: c.Metric, Quantile: c.Quantile} // one slice has no worst level
+		request.Criterion = &space.Criterion{Metric: c.Metric, Quantile: c.Quantile} // one slice has no worst level
 	}
 
 	figure.Metric, figure.Direction = request.describeFigure()

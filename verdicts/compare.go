@@ -12,6 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/space"
 	"hone/loop/statistics"
 )
 
@@ -31,7 +32,7 @@ type Request struct {
 	// Task selects one task. If it is nil, the outcomes of all tasks count together.
 	Task *string
 	// Criterion, if set, replaces accuracy. It needs BySeed and Task: see [Request.UseCriterion].
-	Criterion *loop.Criterion
+	Criterion *space.Criterion
 	// Involved lists further campaigns whose decisions may have shaped the models.
 	Involved []string
 	// Slices are also counted separately.
@@ -66,7 +67,7 @@ type Result struct {
 	// Metric describes the compared figure, and Accuracy and Control are its values for side 1 and side 0. Despite
 	// its name, Accuracy may be a loss or another criterion.
 	Metric    string
-	Direction loop.Direction
+	Direction space.Direction
 	Accuracy  float64
 	Control   float64
 	// Examples is 0 for a metric of a whole set.

@@ -9,7 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file concludes whether side 1 is better than side 0, the control. A seed is one training run of each side, and
@@ -36,7 +36,7 @@ const (
 
 // gainOf returns by how much the value of side 1 is better than that of side 0.
 func (r *Result) gainOf(values [2]float64) float64 {
-	if r.Direction == loop.Lower {
+	if r.Direction == space.Lower {
 		return values[0] - values[1]
 	}
 	return values[1] - values[0]

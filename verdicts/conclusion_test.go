@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 func resultOf(runs [][2]float64, exampleMargin float64) Result {
@@ -60,7 +60,7 @@ func TestSentences(t *testing.T) {
 	wholeSet.summariseWholeSet()
 	loss := newResult(3)
 	loss.Metric = "mean loss"
-	loss.Direction = loop.Lower
+	loss.Direction = space.Lower
 	for _, values := range three {
 		loss.addRun(values)
 	}

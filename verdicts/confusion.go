@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // labelColumn returns the SQL for an outcome's label, a VARCHAR that is NULL if there is none. It reads the columns
@@ -18,7 +19,7 @@ func (s *Source) labelColumn() string {
 		return `"label"`
 	}
 
-	isMetric := func(m loop.Metric) bool { return strings.EqualFold(m.Name, "label") }
+	isMetric := func(m space.Metric) bool { return strings.EqualFold(m.Name, "label") }
 	if slices.ContainsFunc(s.Space.Metrics(), isMetric) {
 		return "NULL::VARCHAR" // the column holds a measurement, not a class
 	}

@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/loop/statistics"
 )
 
@@ -159,7 +160,7 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 	levels := []string{"NULL"} // keeps the list valid without slices
 	var aggregatedLevels []string
 	for i, f := range r.Space.Factors {
-		isUsed := slices.ContainsFunc(slices.Concat(r.Slices...), func(p loop.Predicate) bool { return p.Factor == i })
+		isUsed := slices.ContainsFunc(slices.Concat(r.Slices...), func(p space.Predicate) bool { return p.Factor == i })
 		if isUsed {
 			column := api.LevelColumn(&f)
 			levels = append(levels, column)

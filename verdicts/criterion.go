@@ -7,7 +7,6 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/space"
 )
 
@@ -51,20 +50,20 @@ func (s *Source) Tasks(ctx context.Context, m Model) ([]string, error) {
 }
 
 // describeFigure names the compared figure, and says which of its values are better.
-func (r *Request) describeFigure() (name string, direction loop.Direction) {
+func (r *Request) describeFigure() (name string, direction space.Direction) {
 	c := r.Criterion
 	if c == nil {
-		return accuracyMetric, loop.Higher
+		return accuracyMetric, space.Higher
 	}
 
-	direction = loop.Lower // of the loss
+	direction = space.Lower // of the loss
 	if metric := space.FindMetric(r.Space, "", c.Metric); metric != nil {
 		direction = metric.Better
 	}
 	switch {
 	case c.Metric == space.CriterionCorrect:
 		name = accuracyMetric
-		direction = loop.Higher
+		direction = space.Higher
 	case c.WholeSet:
 		name = c.Metric + " of the whole set"
 	case c.Quantile != 0:

@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 
-	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // The origins of a figure's examples.
 const (
-	Real      = string(loop.Real)
-	Synthetic = string(loop.Synthetic)
+	Real      = string(evidence.Real)
+	Synthetic = string(evidence.Synthetic)
 	Mixed     = "mixed"
 )
 

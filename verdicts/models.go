@@ -8,6 +8,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/spec"
 )
 
@@ -56,13 +57,13 @@ func (s *Source) Newest(ctx context.Context, campaign string, entry int) (Model,
 type modelRow struct {
 	Model
 	Task      string
-	Better    loop.Direction
+	Better    space.Direction
 	Threshold *float64
 }
 
 func (row *modelRow) model() Model {
 	m := row.Model
-	m.failureSQL = buildFailureSQL(row.Task, &loop.Metric{Name: row.Metric, Better: row.Better, Fail: row.Threshold})
+	m.failureSQL = buildFailureSQL(row.Task, &space.Metric{Name: row.Metric, Better: row.Better, Fail: row.Threshold})
 	return m
 }
 
@@ -82,7 +83,7 @@ func (s *Source) newest(ctx context.Context, campaigns []string, entry int, wher
 // metric that has a threshold, the posted column correct decides. For the task detect and no metric, it is:
 //
 //	CASE WHEN true AND _task = 'detect' THEN NOT correct END
-func buildFailureSQL(task string, metric *loop.Metric) string {
+func buildFailureSQL(task string, metric *space.Metric) string {
 	isCounted := "true"
 	if task != "" {
 		isCounted += " AND _task = " + api.SQLText(task)

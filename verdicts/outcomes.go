@@ -8,6 +8,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Outcomes returns the query for a model's outcomes, with the added column _failed. If the model has a campaign, the
@@ -104,7 +105,7 @@ func (s *Source) rebinned() string {
 	var replaced []string
 	for i := range s.Space.Factors {
 		f := &s.Space.Factors[i]
-		if f.Kind != loop.Numeric || len(f.Levels) == 0 || s.Space.Version == 1 {
+		if f.Kind != space.Numeric || len(f.Levels) == 0 || s.Space.Version == 1 {
 			continue
 		}
 
@@ -112,7 +113,7 @@ func (s *Source) rebinned() string {
 		edges := lists.Map(f.Levels, func(l loop.Level) string { return fmt.Sprint(l.Low) })
 		edges = append(edges, fmt.Sprint(f.Levels[len(f.Levels)-1].High))
 		replaced = append(replaced,
-			queries.Text("rebinned", api.LevelColumn(f), f.Name, bins, "["+sqlList(edges)+"]", loop.AbsentName))
+			queries.Text("rebinned", api.LevelColumn(f), f.Name, bins, "["+sqlList(edges)+"]", space.AbsentName))
 	}
 
 	if replaced == nil {

@@ -33,7 +33,7 @@ const (
 type pairing struct {
 	set Set
 	// metric is nil for accuracy.
-	metric *loop.Metric
+	metric *space.Metric
 	// cells is keyed by the slice's name, and always has allExamples.
 	cells map[string]*losses.Cell
 	// unpaired counts the examples that only one model has.
@@ -45,7 +45,7 @@ type pairing struct {
 	isOffTarget bool
 }
 
-func newPairing(set Set, metric *loop.Metric, kind losses.Kind) *pairing {
+func newPairing(set Set, metric *space.Metric, kind losses.Kind) *pairing {
 	cells := map[string]*losses.Cell{allExamples: {Kind: kind, IsOverall: true}}
 	return &pairing{set: set, metric: metric, cells: cells}
 }
@@ -67,8 +67,8 @@ func (p *pairing) suffices() bool {
 }
 
 // costSign returns the factor that makes a higher value of a metric the worse one.
-func costSign(metric *loop.Metric) float64 {
-	if metric == nil || metric.Better == loop.Lower {
+func costSign(metric *space.Metric) float64 {
+	if metric == nil || metric.Better == space.Lower {
 		return 1
 	}
 	return -1
@@ -76,7 +76,7 @@ func costSign(metric *loop.Metric) float64 {
 
 // gatedMetrics returns the metric of each task's verdict, or all its metrics if it has none. A metric keeps its
 // threshold only if that stands for it.
-func gatedMetrics(s *loop.Space) (metrics []loop.Metric) {
+func gatedMetrics(s *loop.Space) (metrics []space.Metric) {
 	for _, task := range s.Tasks {
 		switch {
 		case task.Verdict == nil:
@@ -84,7 +84,7 @@ func gatedMetrics(s *loop.Space) (metrics []loop.Metric) {
 		case task.Verdict.Metric != space.CriterionCorrect:
 			r := Request{Source: Source{Space: s}, Criterion: task.Verdict}
 			_, better := r.describeFigure()
-			metrics = append(metrics, loop.Metric{Name: task.Verdict.Metric, Better: better})
+			metrics = append(metrics, space.Metric{Name: task.Verdict.Metric, Better: better})
 		}
 	}
 	return metrics
@@ -94,7 +94,7 @@ func gatedMetrics(s *loop.Space) (metrics []loop.Metric) {
 // examples.
 func (r *Request) pairings(ctx context.Context, set Set) (all []*pairing, _ error) {
 	metrics := gatedMetrics(r.Space)
-	ofExamples := []*loop.Metric{nil}
+	ofExamples := []*space.Metric{nil}
 	for _, metric := range metrics {
 		if metric.Fail == nil && !r.isWholeSet(&metric) {
 			ofExamples = append(ofExamples, &metric)
@@ -138,14 +138,14 @@ func (r *Request) pairings(ctx context.Context, set Set) (all []*pairing, _ erro
 }
 
 // criterionOf returns the verdict's criterion, if it compares a metric.
-func (r *Request) criterionOf(metric *loop.Metric) *space.Criterion {
+func (r *Request) criterionOf(metric *space.Metric) *space.Criterion {
 	if task := space.VerdictTask(r.Space); task != nil && task.Verdict.Metric == metric.Name {
 		return task.Verdict
 	}
 	return nil
 }
 
-func (r *Request) isWholeSet(metric *loop.Metric) bool {
+func (r *Request) isWholeSet(metric *space.Metric) bool {
 	criterion := r.criterionOf(metric)
 	return criterion != nil && criterion.WholeSet
 }
@@ -165,7 +165,7 @@ type pairedCells struct {
 }
 
 // pairExamples pairs the examples of all versions of a set, unless the request names one.
-func (r *Request) pairExamples(ctx context.Context, set Set, metric *loop.Metric, onlyTarget bool) (*pairing, error) {
+func (r *Request) pairExamples(ctx context.Context, set Set, metric *space.Metric, onlyTarget bool) (*pairing, error) {
 	kind := losses.Failures
 	cost := "_failed"
 	if metric != nil {
@@ -261,10 +261,10 @@ func (r *Request) levelNames() string {
 }
 
 // pairTotals pairs the values that a trainer has reported for a whole set and its classes.
-func (r *Request) pairTotals(ctx context.Context, set Set, metric *loop.Metric) (*pairing, error) {
+func (r *Request) pairTotals(ctx context.Context, set Set, metric *space.Metric) (*pairing, error) {
 	p := newPairing(set, metric, losses.Total)
 	request := *r
-	request.Criterion = &loop.Criterion{Metric: metric.Name, WholeSet: r.isWholeSet(metric)}
+	request.Criterion = &space.Criterion{Metric: metric.Name, WholeSet: r.isWholeSet(metric)}
 	reported, err := request.summaries(ctx, &set, 0)
 	if err != nil || reported[0].EvalSet != reported[1].EvalSet {
 		return p, err

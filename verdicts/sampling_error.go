@@ -8,7 +8,7 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file accounts for the sampling of the evaluation examples, in figures other than accuracy.
@@ -67,9 +67,9 @@ func (r *Result) summariseWholeSet() {
 
 // worstValues returns both sides' values in their worst slices, keyed by the omitted fold or noFold. The cells are
 // those of one seed.
-func worstValues(cells []cell, direction loop.Direction) map[int][2]float64 {
+func worstValues(cells []cell, direction space.Direction) map[int][2]float64 {
 	sign := 1.0 // turns the worst value into the lowest
-	if direction == loop.Lower {
+	if direction == space.Lower {
 		sign = -1
 	}
 

@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // FormatValue formats a value of a [Result].Metric.
@@ -47,7 +48,7 @@ func (r *Result) Figures(name, control string) string {
 	if r.Metric != accuracyMetric {
 		text += " in " + r.Metric
 	}
-	if r.Direction == loop.Lower {
+	if r.Direction == space.Lower {
 		text += " (lower is better)"
 	}
 
@@ -142,7 +143,7 @@ func (r *Result) Outlook() string {
 	more := humanize.Count(r.MoreSeeds, "more seed")
 	hasScore := slices.ContainsFunc(r.Runs, func(run api.PairedRun) bool { return run.Value != 0 || run.Control != 0 })
 	switch {
-	case !hasScore && r.Direction != loop.Lower:
+	case !hasScore && r.Direction != space.Lower:
 		return NothingLearned
 	case !r.HeldOut:
 		return "Only held-out examples give a verdict, so more seeds will not decide. " +

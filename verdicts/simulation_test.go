@@ -279,7 +279,7 @@ func TestTheEstimatedSeedsUsuallyDecide(t *testing.T) {
 // examples describes experiments by the outcomes of single examples. Each example has a difficulty from 0 to 1, which
 // one run in ten draws again.
 type examples struct {
-	criterion         loop.Criterion
+	criterion         space.Criterion
 	classes, perClass int
 	// value returns a side's outcome on an example of a class and difficulty.
 	value func(side, class int, difficulty float64) float64
@@ -379,9 +379,9 @@ func (c *examples) cells(slice string, outcomes [][2]float64, order []int) (cell
 func TestIntervalsCoverTheGainOfEveryKindOfMetric(t *testing.T) {
 	long.Large(t)
 	const trials, seeds = 400, 5
-	mean := loop.Criterion{Metric: loop.MetricLoss}
-	tail := loop.Criterion{Metric: loop.MetricLoss, Quantile: .9}
-	worst := loop.Criterion{Metric: space.CriterionCorrect, WorstOf: []string{space.CriterionLabel}}
+	mean := space.Criterion{Metric: loop.MetricLoss}
+	tail := space.Criterion{Metric: loop.MetricLoss, Quantile: .9}
+	worst := space.Criterion{Metric: space.CriterionCorrect, WorstOf: []string{space.CriterionLabel}}
 	weakClass := []float64{.7, .95}
 	weakerClass := []float64{.55, .95}
 	even := []float64{.7}

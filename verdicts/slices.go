@@ -8,7 +8,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/evidence"
 	"hone/loop/statistics"
 )
 
@@ -82,7 +82,7 @@ func sliceImpact(name string, d *Sums, alpha float64) api.ImpactSlice {
 		Examples:   int64(min(d.N[0], d.N[1])),
 		A:          d.K[0] / d.N[0],
 		B:          d.K[1] / d.N[1],
-		Difference: loop.Interval{Lower: lower, Expected: expected, Upper: upper},
+		Difference: evidence.Interval{Lower: lower, Expected: expected, Upper: upper},
 		Differs:    lower > 0 || upper < 0,
 	}
 }

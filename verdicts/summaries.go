@@ -10,7 +10,6 @@ import (
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/aggregate"
 	"hone/loop/space"
 )
@@ -80,7 +79,7 @@ func (r *Request) compareSummaries(ctx context.Context, out *Result) (usable boo
 
 // summaryValue returns a model's value of the criterion. If that is computed from classes, it uses those that the other
 // model has too, and missing counts those that only the other has.
-func (r *Request) summaryValue(own, other *summary, better loop.Direction) (value float64, missing int, _ error) {
+func (r *Request) summaryValue(own, other *summary, better space.Direction) (value float64, missing int, _ error) {
 	c := r.Criterion
 	classes := lists.SortedKeys(own.Classes)
 	isOtherFactor := func(name string) bool { return !r.hasClasses(name, classes) }
@@ -112,7 +111,7 @@ func (r *Request) summaryValue(own, other *summary, better loop.Direction) (valu
 			WithRemedy("report the same classes or examples for both")
 	case len(c.WorstOf) == 0:
 		return stat.Mean(values, nil), missing, nil
-	case better == loop.Lower:
+	case better == space.Lower:
 		return slices.Max(values), missing, nil
 	}
 	return slices.Min(values), missing, nil

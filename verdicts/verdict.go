@@ -9,6 +9,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/space"
 )
 
 // Verdict returns the result as the API sends it, without an arm and an outlook. name and control name the sides.
@@ -81,7 +82,7 @@ func Status(e *api.ExperimentSummary, arm *api.ArmSummary) string {
 }
 
 // CriterionOf names the figure by which the models of a space with these tasks are compared.
-func CriterionOf(tasks []loop.Task) string {
+func CriterionOf(tasks []space.Task) string {
 	r := Request{Source: Source{Space: &loop.Space{Tasks: tasks}}}
 	r.UseCriterion()
 	name, _ := r.describeFigure()

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // The file names of UCI Adult's training and test splits.
@@ -85,8 +87,8 @@ func incomeLabels(table [][]string) []float64 {
 }
 
 // binnedRows encodes every column as categorical, with ten equal-width bins for numeric columns.
-func binnedRows(table [][]string) (*loop.Rows, error) {
-	r := &loop.Rows{Space: &loop.Space{Name: "adult"}}
+func binnedRows(table [][]string) (*evidence.Rows, error) {
+	r := &evidence.Rows{Space: &loop.Space{Name: "adult"}}
 	for column := range adultNames {
 		if column == adultWeight {
 			continue
@@ -97,7 +99,7 @@ func binnedRows(table [][]string) (*loop.Rows, error) {
 			return nil, err
 		}
 
-		factor := loop.Factor{Name: fmt.Sprint("column", column+1), Kind: loop.Categorical}
+		factor := loop.Factor{Name: fmt.Sprint("column", column+1), Kind: space.Categorical}
 		for _, name := range names {
 			factor.Levels = append(factor.Levels, loop.Level{Name: name})
 		}
@@ -112,9 +114,9 @@ func binnedRows(table [][]string) (*loop.Rows, error) {
 const maxQuantileBins = 8
 
 // typedRows keeps the column types: numeric columns are ordered and split into up to eight quantile bins, and missing
-// values become loop.Unknown.
-func typedRows(table [][]string) (*loop.Rows, error) {
-	r := &loop.Rows{Space: &loop.Space{Name: "adult"}}
+// values become space.Unknown.
+func typedRows(table [][]string) (*evidence.Rows, error) {
+	r := &evidence.Rows{Space: &loop.Space{Name: "adult"}}
 	for column, name := range adultNames {
 		if column == adultWeight {
 			continue
@@ -138,7 +140,7 @@ func typedRows(table [][]string) (*loop.Rows, error) {
 
 // quantileFactor encodes a numeric column as an ordered factor of quantile bins.
 func quantileFactor(table [][]string, column int, name string) (loop.Factor, []loop.Code, error) {
-	factor := loop.Factor{Name: name, Kind: loop.Numeric}
+	factor := loop.Factor{Name: name, Kind: space.Numeric}
 	values := make([]float64, len(table))
 	for i := range table {
 		x, err := strconv.ParseFloat(table[i][column], 64)
@@ -181,7 +183,7 @@ func quantileFactor(table [][]string, column int, name string) (loop.Factor, []l
 
 // categoricalFactor encodes a column by its sorted values. Adult writes a missing value as "?".
 func categoricalFactor(table [][]string, column int, name string) (loop.Factor, []loop.Code, error) {
-	factor := loop.Factor{Name: name, Kind: loop.Categorical}
+	factor := loop.Factor{Name: name, Kind: space.Categorical}
 	var names []string
 	for i := range table {
 		if table[i][column] != "?" {
@@ -199,7 +201,7 @@ func categoricalFactor(table [][]string, column int, name string) (loop.Factor, 
 		index, known := slices.BinarySearch(names, table[i][column])
 		codes[i] = loop.Code(index)
 		if !known {
-			codes[i] = loop.Unknown
+			codes[i] = space.Unknown
 		}
 	}
 	return factor, codes, nil
@@ -251,7 +253,7 @@ func encodeColumn(table [][]string, column int, numeric bool) ([]loop.Code, []st
 
 // fitLogistic returns each row's predicted probability under a logistic regression on the one-hot columns, fitted to
 // all rows by a fixed number of gradient descent steps.
-func fitLogistic(r *loop.Rows, label []float64) []float64 {
+func fitLogistic(r *evidence.Rows, label []float64) []float64 {
 	const steps = 300
 	const learningRate = 2.0
 

@@ -11,6 +11,9 @@ import (
 	"hone/examples/shapes"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // arm is one side of a comparison of strategies: it runs a campaign and its training job in process. Decisions,
@@ -21,12 +24,12 @@ type arm struct {
 	testSet *shapes.Exam
 	log     io.Writer // nil disables logging
 
-	policy  loop.Policy
+	policy  decide.Policy
 	learner *shapes.Learner
 	// recent is the outcomes of the newest model versions, newest first.
 	recent [][]judgedSample
 	// samplers belong to the last three rounds at most, newest first.
-	samplers []*loop.Sampler
+	samplers []*space.Sampler
 }
 
 // settings identify a campaign: equal settings give equal results.
@@ -121,7 +124,7 @@ func (a *arm) run(ctx context.Context) (*campaignResult, error) {
 			budget.Train = a.Samples
 		}
 
-		round, err := loop.Decide(a.world.space, &a.policy, previous, a.world.evidenceOf(a.recent), budget, a.Seed)
+		round, err := decide.Decide(a.world.space, &a.policy, previous, a.world.evidenceOf(a.recent), budget, a.Seed)
 		if err != nil {
 			return nil, fmt.Errorf("round %d: %w", number, err)
 		}
@@ -132,7 +135,7 @@ func (a *arm) run(ctx context.Context) (*campaignResult, error) {
 
 		var drawn [][]loop.Code
 		var samples []shapes.Sample
-		err = a.world.generate(&round, loop.Train, func(s generatedSample) {
+		err = a.world.generate(&round, sample.Train, func(s generatedSample) {
 			samples = append(samples, shapes.Sample{Picture: s.picture, Class: s.class, Weight: s.weight})
 			drawn = append(drawn, s.codes)
 			if a.world.unlearnable.Matches(s.codes) {
@@ -165,7 +168,7 @@ func (a *arm) run(ctx context.Context) (*campaignResult, error) {
 		}
 		evaluationRows += len(outcomes)
 		for _, t := range tested {
-			outcomes = append(outcomes, judgedSample{drawn[t.At], loop.SourceMixture, samples[t.At].Weight, t.Judgement})
+			outcomes = append(outcomes, judgedSample{drawn[t.At], space.SourceMixture, samples[t.At].Weight, t.Judgement})
 		}
 		a.recent = lists.Head(slices.Insert(a.recent, 0, outcomes), a.policy.Window)
 
@@ -185,8 +188,8 @@ func (a *arm) run(ctx context.Context) (*campaignResult, error) {
 }
 
 // newPolicy returns the default policy, with the strategy of the settings.
-func (a *arm) newPolicy() loop.Policy {
-	policy := loop.DefaultPolicy()
+func (a *arm) newPolicy() decide.Policy {
+	policy := decide.DefaultPolicy()
 	policy.Name = a.Strategy
 	policy.Version = 1
 	policy.Strategy = a.Strategy
@@ -222,9 +225,9 @@ func (a *arm) train(ctx context.Context, samples []shapes.Sample) ([]shapes.Test
 
 // evaluationPlan splits the evaluation rows: half from the mixture, and half from the target. A sixth of the target's
 // half goes to probes if the strategy suspects any slice.
-func evaluationPlan(rows uint64) loop.EvaluationPlan {
+func evaluationPlan(rows uint64) space.EvaluationPlan {
 	probe := rows / 12
-	return loop.EvaluationPlan{Target: rows/2 - probe, Mixture: rows - rows/2, Probe: probe}
+	return space.EvaluationPlan{Target: rows/2 - probe, Mixture: rows - rows/2, Probe: probe}
 }
 
 // evaluate runs the learner on the round's evaluation samples.
@@ -232,7 +235,7 @@ func (a *arm) evaluate(round *loop.Round) (outcomes []judgedSample, err error) {
 	var images []shapes.Picture
 	var classes []uint8
 	var samples []generatedSample
-	err = a.world.generate(round, loop.Evaluation, func(s generatedSample) {
+	err = a.world.generate(round, sample.Evaluation, func(s generatedSample) {
 		images = append(images, s.picture)
 		classes = append(classes, uint8(s.class))
 		samples = append(samples, s)
@@ -251,12 +254,12 @@ func (a *arm) evaluate(round *loop.Round) (outcomes []judgedSample, err error) {
 // mixtureDistances returns the total variation distance from the round's mixture to each of the two previous ones, or 0
 // for a missing one. drawn holds the round's training scenarios. It adds the round to a.samplers.
 func (a *arm) mixtureDistances(round *loop.Round, drawn [][]loop.Code) (move, turn float64, err error) {
-	sampler, err := loop.NewSampler(a.world.space, round)
+	sampler, err := space.NewSampler(a.world.space, round)
 	if err != nil {
 		return 0, 0, err
 	}
 
-	a.samplers = append([]*loop.Sampler{sampler}, a.samplers...)
+	a.samplers = append([]*space.Sampler{sampler}, a.samplers...)
 	a.samplers = a.samplers[:min(len(a.samplers), 3)]
 	if len(a.samplers) > 1 {
 		move = totalVariation(drawn, sampler, a.samplers[1])
@@ -269,7 +272,7 @@ func (a *arm) mixtureDistances(round *loop.Round, drawn [][]loop.Code) (move, tu
 
 // totalVariation estimates the total variation between two mixtures from scenarios
 // drawn from the first: TV = E max(0, 1 - q(x)/p(x)).
-func totalVariation(drawn [][]loop.Code, p, q *loop.Sampler) float64 {
+func totalVariation(drawn [][]loop.Code, p, q *space.Sampler) float64 {
 	if len(drawn) == 0 {
 		return 0
 	}
@@ -286,7 +289,7 @@ func (a *arm) logRound(round *loop.Round) {
 	}
 
 	for i := range round.Components {
-		if c := &round.Components[i]; c.Domain == loop.Train && c.Reason != nil {
+		if c := &round.Components[i]; c.Domain == sample.Train && c.Reason != nil {
 			fmt.Fprintf(a.log, "%s seed %d %s round %d: %4d of %s\n",
 				a.World, a.Seed, a.Strategy, round.Number, c.Quota, c.Reason.Sentence)
 		}
@@ -298,7 +301,7 @@ func (a *arm) logRound(round *loop.Round) {
 
 // budgetAfter returns the budget that a server would give the round after previous, which may be nil, if every round
 // had the campaign's samples.
-func budgetAfter(previous *loop.Round, space *loop.Space, c loop.Campaign) loop.Budget {
+func budgetAfter(previous *loop.Round, space *loop.Space, c loop.Campaign) space.Budget {
 	c.Rounds = 1
 	planner := leader.NewPlanner(&c, space, time.Now())
 	if previous != nil {

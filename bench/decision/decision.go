@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/bench/measure"
-	"hone/loop"
+	"hone/loop/decide"
 )
 
 // part is one part of the decision benchmark. It reports progress to options.log and returns early when the context
@@ -214,7 +214,7 @@ func readOptions(c *cli.Context) (*options, []part, error) {
 		return nil, nil, err
 	}
 
-	o.strategies, err = measure.ChosenOf("strategy", c.StringSlice("strategy"), loop.Strategies())
+	o.strategies, err = measure.ChosenOf("strategy", c.StringSlice("strategy"), decide.Strategies())
 	if err != nil {
 		return nil, nil, err
 	}

@@ -9,14 +9,14 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hone/loop"
+	"hone/loop/decide"
 	"hone/tests/long"
 )
 
 func small(t *testing.T) *options {
 	t.Helper()
 	return &options{log: io.Discard, first: 7, seeds: 2, rounds: 3, maxRounds: 4, samples: 200, firstSamples: 50, evaluation: 400, steps: 4, concurrency: 2,
-		worlds: worldNames(), strategies: []string{loop.StrategyHone}, store: filepath.Join(t.TempDir(), "campaigns.jsonl")}
+		worlds: worldNames(), strategies: []string{decide.StrategyHone}, store: filepath.Join(t.TempDir(), "campaigns.jsonl")}
 }
 
 // TestCampaigns: equal settings give equal results (I4), although campaigns run
@@ -37,7 +37,7 @@ func TestCampaigns(t *testing.T) {
 
 	for _, c := range first {
 		rounds := 3
-		if c.Strategy == loop.StrategyUniform && !c.Null {
+		if c.Strategy == decide.StrategyUniform && !c.Null {
 			rounds = 4 // nothing learns this fast
 		}
 		if len(c.Points) != rounds {
@@ -48,7 +48,7 @@ func TestCampaigns(t *testing.T) {
 		if last.Samples < 590 || last.Samples > 600 || last.Rows < 1150 || len(last.Slices) != 4 {
 			t.Errorf("%s ends with %+v, want 600 samples, or just less where some were abandoned", c.title(), last)
 		}
-		if c.Strategy == loop.StrategyUniform &&
+		if c.Strategy == decide.StrategyUniform &&
 			(c.UnlearnableShare < .02 || c.UnlearnableShare > .06 || c.meanMove() != 0) {
 			t.Errorf("%s: %.3f spent on the unlearnable slice, want about .04; moved %v",
 				c.title(), c.UnlearnableShare, c.meanMove())

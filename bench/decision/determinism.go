@@ -11,6 +11,10 @@ import (
 
 	"hone/bench/measure"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 )
 
 // determinism checks rule I4 of docs/rules.md: it repeats sequences of decisions under conditions that must not affect
@@ -134,7 +138,7 @@ func (c chain) decide() ([][]byte, error) {
 
 // rounds decides n rounds, each from the previous round and the evidence that followed it.
 func (c chain) rounds(n int) ([]*loop.Round, error) {
-	policy := loop.DefaultPolicy()
+	policy := decide.DefaultPolicy()
 	policy.Name = "chain"
 	policy.Version = 1
 	policy.Strategy = c.strategy
@@ -147,7 +151,7 @@ func (c chain) rounds(n int) ([]*loop.Round, error) {
 		// Imitate a restart, after which the inputs of a decision come from storage.
 		if c.restore {
 			restoredSpace := loop.Space{}
-			restoredPolicy := loop.Policy{}
+			restoredPolicy := decide.Policy{}
 			if err := jsonRoundTrip(space, &restoredSpace); err != nil {
 				return nil, err
 			}
@@ -170,9 +174,9 @@ func (c chain) rounds(n int) ([]*loop.Round, error) {
 		budget := budgetAfter(previous, space, loop.Campaign{
 			Name:       "chain",
 			Samples:    1500,
-			Evaluation: loop.EvaluationPlan{Target: 100, Mixture: 100},
+			Evaluation: loopspace.EvaluationPlan{Target: 100, Mixture: 100},
 		})
-		round, err := loop.Decide(space, &policy, previous, evidence, budget, c.seed)
+		round, err := decide.Decide(space, &policy, previous, evidence, budget, c.seed)
 		if err != nil {
 			return nil, err
 		}
@@ -199,16 +203,16 @@ func jsonRoundTrip(from, to any) error {
 // evidence returns the evidence of the round's model version (age 0) and the previous one (age 1). A version's rows
 // depend only on its own number, so they are the same when the next round sees them again.
 func (c chain) evidence(number int) (*loop.Evidence, error) {
-	var lines []loop.Line
+	var lines []evidence.Line
 	for age := range min(number, 2) {
 		random := rand.New(rand.NewPCG(c.seed, uint64(number-age)))
 
 		// A first round without evidence serves only as a source of scenarios.
-		policy := loop.DefaultPolicy()
+		policy := decide.DefaultPolicy()
 		policy.Name = "exam"
 		policy.Version = 1
-		policy.Strategy = loop.StrategyHone
-		round, err := loop.Decide(c.world.space, &policy, nil, nil, loop.Budget{
+		policy.Strategy = decide.StrategyHone
+		round, err := decide.Decide(c.world.space, &policy, nil, nil, loopspace.Budget{
 			Campaign: "exam",
 			Number:   number - age,
 			Train:    chainRows(),
@@ -217,13 +221,13 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 			return nil, err
 		}
 
-		sampler, err := loop.NewSampler(c.world.space, &round)
+		sampler, err := loopspace.NewSampler(c.world.space, &round)
 		if err != nil {
 			return nil, err
 		}
 
 		for index := range chainRows() {
-			scenario, err := sampler.Scenario(loop.Train, 0, index)
+			scenario, err := sampler.Scenario(sample.Train, 0, index)
 			if err != nil {
 				return nil, err
 			}
@@ -236,14 +240,14 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 				}
 			}
 
-			line := loop.Line{
+			line := evidence.Line{
 				Codes:  scenario.Codes,
 				Age:    uint8(age),
-				Source: loop.SourceMixture,
-				Origin: loop.Synthetic,
+				Source: loopspace.SourceMixture,
+				Origin: evidence.Synthetic,
 				Rows:   1,
-				Weight: int64(sampler.Weight(loop.Train, 0, scenario.Codes) * loop.MicroUnits),
-				Loss:   int64(random.Uint64N(loop.MicroUnits)),
+				Weight: int64(sampler.Weight(sample.Train, 0, scenario.Codes) * evidence.MicroUnits),
+				Loss:   int64(random.Uint64N(evidence.MicroUnits)),
 			}
 			if random.Float64() < rate {
 				line.Failures = 1
@@ -265,7 +269,7 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 
 	e.Sort()
 	if c.encode {
-		decoded, err := loop.DecodeEvidence(e.Encode())
+		decoded, err := evidence.DecodeEvidence(e.Encode())
 		return &decoded, err
 	}
 	return e, nil

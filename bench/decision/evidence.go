@@ -8,6 +8,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // This file builds the evidence that a server would read from a job's outcomes, if each has its sample and its label.
@@ -15,22 +16,22 @@ import (
 // judgedSample is one outcome of a model version.
 type judgedSample struct {
 	codes  []loop.Code
-	source loop.Source
+	source space.Source
 	weight float64
 	shapes.Judgement
 }
 
 // line returns the outcome's line of evidence. Weights and losses are in millionths, and a weight is clamped to be
 // positive and at most a million.
-func (s *judgedSample) line(age int) loop.Line {
-	line := loop.Line{
+func (s *judgedSample) line(age int) evidence.Line {
+	line := evidence.Line{
 		Codes:  s.codes,
 		Age:    uint8(age),
 		Source: s.source,
-		Origin: loop.Synthetic,
+		Origin: evidence.Synthetic,
 		Rows:   1,
-		Weight: min(max(1, int64(math.Round(s.weight*loop.MicroUnits))), 1e6*loop.MicroUnits),
-		Loss:   int64(math.Round(s.Loss * loop.MicroUnits)),
+		Weight: min(max(1, int64(math.Round(s.weight*evidence.MicroUnits))), 1e6*evidence.MicroUnits),
+		Loss:   int64(math.Round(s.Loss * evidence.MicroUnits)),
 	}
 	if !s.Correct {
 		line.Failures = 1
@@ -52,18 +53,18 @@ func (w *world) evidenceOf(versions [][]judgedSample) *loop.Evidence {
 	}
 	e.Sort()
 
-	e.Classes = []loop.ClassResults{w.classResults(versions[0])}
+	e.Classes = []evidence.ClassResults{w.classResults(versions[0])}
 	e.Scores = w.unseenFailures(versions)
 	return e
 }
 
 // classResults returns the failure rate of each class, without probes.
-func (w *world) classResults(outcomes []judgedSample) loop.ClassResults {
+func (w *world) classResults(outcomes []judgedSample) evidence.ClassResults {
 	factor := w.space.Factor(w.classFactor)
 	classes := len(w.space.Factors[factor].Levels)
-	results := loop.ClassResults{Factor: w.classFactor, Rows: make([]int64, classes), Values: make([]float64, classes)}
+	results := evidence.ClassResults{Factor: w.classFactor, Rows: make([]int64, classes), Values: make([]float64, classes)}
 	for _, s := range outcomes {
-		if s.source != loop.SourceProbe {
+		if s.source != space.SourceProbe {
 			results.Rows[s.codes[factor]]++
 			results.Values[s.codes[factor]] += float64(s.line(0).Failures)
 		}
@@ -76,16 +77,16 @@ func (w *world) classResults(outcomes []judgedSample) loop.ClassResults {
 }
 
 // unseenFailures returns the outcomes as the table [evidence.UnseenFailures].
-func (w *world) unseenFailures(versions [][]judgedSample) []loop.SampleScores {
+func (w *world) unseenFailures(versions [][]judgedSample) []evidence.SampleScores {
 	all := slices.Concat(versions...)
-	table := loop.SampleScores{Model: evidence.UnseenFailures, View: evidence.Measured}
+	table := evidence.SampleScores{Model: evidence.UnseenFailures, View: evidence.Measured}
 	for f := range w.space.Factors {
 		table.Codes = append(table.Codes, lists.Map(all, func(s judgedSample) loop.Code { return s.codes[f] }))
 		table.Positions = append(table.Positions, make([]uint8, len(all))) // the worlds have no numeric factor
 	}
 
 	const noSpread = -1
-	columns := slices.Repeat([]loop.SampleScores{table}, evidence.MeasuredColumns)
+	columns := slices.Repeat([]evidence.SampleScores{table}, evidence.MeasuredColumns)
 	for age, outcomes := range versions {
 		for _, s := range outcomes {
 			for i, value := range []float64{float64(s.line(age).Failures), noSpread, s.weight, float64(age)} {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"hone/bench/measure"
-	"hone/loop"
+	"hone/loop/decide"
 )
 
 // growing measures sample efficiency when rounds grow from a small first one, so that feedback arrives before many
@@ -32,7 +32,7 @@ func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		}
 
 		var uniform, equalRounds []*campaignResult
-		for _, c := range campaignsOf(campaigns, name, false, loop.StrategyUniform) {
+		for _, c := range campaignsOf(campaigns, name, false, decide.StrategyUniform) {
 			if c.FirstRoundSamples > 0 {
 				uniform = append(uniform, c)
 			} else {
@@ -44,7 +44,7 @@ func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		c := comparison{
 			name:           "growing/" + name + "/hone",
 			seeds:          o.seedList(),
-			treatment:      campaignsOf(campaigns, name, false, loop.StrategyHone),
+			treatment:      campaignsOf(campaigns, name, false, decide.StrategyHone),
 			uniform:        uniform,
 			deploymentMass: deploymentMass,
 			goals:          true,
@@ -56,8 +56,8 @@ func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		c.goals = false
 		out = append(out, c.measures()...)
 
-		nullHone := campaignsOf(campaigns, name, true, loop.StrategyHone)
-		nullUniform := campaignsOf(campaigns, name, true, loop.StrategyUniform)
+		nullHone := campaignsOf(campaigns, name, true, decide.StrategyHone)
+		nullUniform := campaignsOf(campaigns, name, true, decide.StrategyUniform)
 		out = append(out, nullWorldLoss("growing/"+name, o.seedList(), nullHone, nullUniform))
 	}
 
@@ -70,13 +70,13 @@ func (o *options) growingSettings() []settings {
 	for _, seed := range o.seedList() {
 		for _, world := range o.worlds {
 			for _, null := range []bool{false, true} {
-				for _, strategy := range []string{loop.StrategyHone, loop.StrategyUniform} {
+				for _, strategy := range []string{decide.StrategyHone, decide.StrategyUniform} {
 					s := o.settings(world, strategy, seed, null)
 					s.FirstRoundSamples = o.firstSamples
 					out = append(out, s)
 				}
 			}
-			out = append(out, o.settings(world, loop.StrategyUniform, seed, false))
+			out = append(out, o.settings(world, decide.StrategyUniform, seed, false))
 		}
 	}
 	return out

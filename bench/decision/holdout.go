@@ -8,6 +8,7 @@ import (
 
 	"hone/bench/measure"
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // holdout measures whether findings replicate: it searches some rows of UCI Adult and verifies the findings on held-out
@@ -26,15 +27,15 @@ func splitRows() int { return measure.OrQuick(10_000, 1000) }
 // splitTable is a table with a search split and a verification split. The search yields findings: slices (combinations
 // of levels) with a high failure rate. A verdict says whether a finding holds on the verification split.
 type splitTable struct {
-	rows *loop.Rows // all of them
+	rows *evidence.Rows // all of them
 	// failureProbs has each row's true failure probability, or is nil if they are unknown.
 	failureProbs   []float64
 	search, verify []int // indices into rows
 }
 
 // part returns the rows with the given indices.
-func (h *splitTable) part(indices []int) *loop.Rows {
-	r := &loop.Rows{
+func (h *splitTable) part(indices []int) *evidence.Rows {
+	r := &evidence.Rows{
 		Space: h.rows.Space,
 		Codes: make([][]loop.Code, len(h.rows.Codes)),
 		Error: make([]float64, len(indices)),
@@ -56,7 +57,7 @@ func (h *splitTable) part(indices []int) *loop.Rows {
 // categorical.
 type encoding struct {
 	name string
-	rows *loop.Rows
+	rows *evidence.Rows
 }
 
 func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
@@ -114,7 +115,7 @@ func knownTruth(ctx context.Context, o *options, codings []encoding, predictions
 
 				// Draw each row's error from its true probability, and then split the rows at random.
 				table := &splitTable{
-					rows:         &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(predictions))},
+					rows:         &evidence.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(predictions))},
 					failureProbs: model.probabilities(r, predictions, random),
 				}
 				for i, p := range table.failureProbs {
@@ -147,7 +148,7 @@ func knownTruth(ctx context.Context, o *options, codings []encoding, predictions
 
 // find searches the search split and verifies the findings on the other.
 func (h *splitTable) find() ([]verdict, error) {
-	survey, err := h.part(h.search).Survey(loop.DefaultSearch())
+	survey, err := h.part(h.search).Survey(evidence.DefaultSearch())
 	if err != nil {
 		return nil, err
 	}
@@ -178,25 +179,25 @@ func (h *splitTable) trueRate(slice loop.Slice) float64 {
 // classifier's predictions.
 var errorModels = []struct {
 	name          string
-	probabilities func(r *loop.Rows, predictions []float64, random *rand.Rand) []float64
+	probabilities func(r *evidence.Rows, predictions []float64, random *rand.Rand) []float64
 }{
 	// The error rate of a calibrated classifier.
-	{"doubt", func(_ *loop.Rows, predictions []float64, _ *rand.Rand) []float64 {
+	{"doubt", func(_ *evidence.Rows, predictions []float64, _ *rand.Rand) []float64 {
 		return mapValues(predictions, func(p float64) float64 { return min(p, 1-p) })
 	}},
 	// The same, concentrated on the most uncertain rows.
-	{"great doubt", func(_ *loop.Rows, predictions []float64, _ *rand.Rand) []float64 {
+	{"great doubt", func(_ *evidence.Rows, predictions []float64, _ *rand.Rand) []float64 {
 		return mapValues(predictions, func(p float64) float64 { return 2 * min(p, 1-p) * min(p, 1-p) })
 	}},
 	// Every level has a small effect.
-	{"conditions", func(r *loop.Rows, _ []float64, random *rand.Rand) []float64 { return effects(r, random, 1, .35) }},
+	{"conditions", func(r *evidence.Rows, _ []float64, random *rand.Rand) []float64 { return effects(r, random, 1, .35) }},
 	// Every pair of levels has a small effect.
-	{"pairs", func(r *loop.Rows, _ []float64, random *rand.Rand) []float64 { return effects(r, random, 2, .15) }},
+	{"pairs", func(r *evidence.Rows, _ []float64, random *rand.Rand) []float64 { return effects(r, random, 2, .15) }},
 }
 
 // effects gives each level (order 1) or each pair of levels (order 2) a normally distributed effect on the logit scale,
 // with the standard deviation size. It sums them per row around a base rate of 8 %.
-func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64 {
+func effects(r *evidence.Rows, random *rand.Rand, order int, size float64) []float64 {
 	out := make([]float64, len(r.Codes[0]))
 
 	// levelIndex returns row i's level of factor f, counted from 1; 0 is unknown.

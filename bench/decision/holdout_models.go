@@ -13,6 +13,8 @@ import (
 
 	"hone/bench/measure"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // realErrors measures whether slices of real models' errors replicate. A script splits the data set Adult into rows to
@@ -67,13 +69,13 @@ func realErrors(ctx context.Context, o *options, codings []encoding) ([]measure.
 }
 
 // splitBy decodes the output of adult_errors.py, a letter per row: s for search, v for verify, upper case for an error.
-func splitBy(letters string, r *loop.Rows) (*splitTable, error) {
+func splitBy(letters string, r *evidence.Rows) (*splitTable, error) {
 	if len(letters) != len(r.Codes[0]) {
 		return nil, fmt.Errorf("bench/peers/adult_errors.py printed %d letters for %d rows",
 			len(letters), len(r.Codes[0]))
 	}
 
-	h := &splitTable{rows: &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(letters))}}
+	h := &splitTable{rows: &evidence.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(letters))}}
 	for i, letter := range letters {
 		switch letter {
 		case 's', 'S':
@@ -146,7 +148,7 @@ func otherPackages(
 
 			var slice loop.Slice
 			for _, word := range words[2:] {
-				var p loop.Predicate
+				var p space.Predicate
 				if _, err := fmt.Sscanf(word, "%d=%d", &p.Factor, &p.Level); err != nil {
 					return nil, fmt.Errorf("bench/peers/slices_peer.py printed %q: %w", line, err)
 				}
@@ -171,7 +173,7 @@ func otherPackages(
 }
 
 // overlapFraction returns the fraction of a slice's rows that also lie in the other slices.
-func overlapFraction(r *loop.Rows, slice loop.Slice, others []loop.Slice) float64 {
+func overlapFraction(r *evidence.Rows, slice loop.Slice, others []loop.Slice) float64 {
 	rows := 0.0
 	in := make([]bool, len(r.Error))
 	for _, other := range others {
@@ -189,7 +191,7 @@ func overlapFraction(r *loop.Rows, slice loop.Slice, others []loop.Slice) float6
 }
 
 // writeCodes writes a CSV line per row: its error, then each factor's level, counted from 1; 0 is unknown.
-func writeCodes(path string, r *loop.Rows) error {
+func writeCodes(path string, r *evidence.Rows) error {
 	var b bytes.Buffer
 	for i, e := range r.Error {
 		b.WriteString(strconv.FormatFloat(e, 'g', -1, 64))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // Fisher's test is the share of all ways to pick the slice's rows that have as many
@@ -43,7 +44,7 @@ func TestAbove(t *testing.T) {
 // A script assigns each row to a table for searching or one for verifying. A slice found in the first is judged on the
 // second.
 func TestSplitBy(t *testing.T) {
-	r := &loop.Rows{Space: &loop.Space{Factors: []loop.Factor{{Name: "f", Levels: []loop.Level{{Name: "a"}, {Name: "b"}}}}}, Codes: [][]loop.Code{nil}}
+	r := &evidence.Rows{Space: &loop.Space{Factors: []loop.Factor{{Name: "f", Levels: []loop.Level{{Name: "a"}, {Name: "b"}}}}}, Codes: [][]loop.Code{nil}}
 	letters := ""
 	for i := range 400 {
 		r.Codes[0] = append(r.Codes[0], loop.Code(i%2))

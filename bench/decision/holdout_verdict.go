@@ -7,6 +7,7 @@ import (
 
 	"hone/bench/measure"
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // A finding is a slice of a table of outcomes that the search reports as failing more than average. This file checks
@@ -27,7 +28,7 @@ type verdict struct {
 }
 
 // compare fills in the fields that need the slice's true failure rate.
-func (v *verdict) compare(f *loop.Finding, trueRate float64) {
+func (v *verdict) compare(f *evidence.Finding, trueRate float64) {
 	v.covered = f.Lower <= trueRate && trueRate <= f.Upper
 	lower, upper := wilson(f.Failures, float64(f.Rows))
 	v.wilsonCovered = lower <= trueRate && trueRate <= upper
@@ -36,7 +37,7 @@ func (v *verdict) compare(f *loop.Finding, trueRate float64) {
 }
 
 // forEachRow calls f with every row of a slice.
-func forEachRow(r *loop.Rows, slice loop.Slice, f func(i int)) {
+func forEachRow(r *evidence.Rows, slice loop.Slice, f func(i int)) {
 	for i := range r.Error {
 		in := true
 		for _, p := range slice {
@@ -49,7 +50,7 @@ func forEachRow(r *loop.Rows, slice loop.Slice, f func(i int)) {
 }
 
 // replicates reports whether rows of a slice fail more than all of them do (p < .05).
-func replicates(r *loop.Rows, slice loop.Slice) bool {
+func replicates(r *evidence.Rows, slice loop.Slice) bool {
 	sliceRows := 0
 	sliceFailures := 0.0
 	allFailures := 0.0

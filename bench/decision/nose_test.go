@@ -4,7 +4,9 @@ import (
 	"testing"
 
 	"hone/examples/shapes"
-	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -21,17 +23,17 @@ func TestNoseCanBeLearned(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	make := []loop.Request{{Count: 5000}, {Slice: w.unlearnable, Count: 500}}
+	make := []space.Request{{Count: 5000}, {Slice: w.unlearnable, Count: 500}}
 	for _, slice := range w.learnable {
-		make = append(make, loop.Request{Slice: slice, Count: 1000})
+		make = append(make, space.Request{Slice: slice, Count: 1000})
 	}
-	round, err := loop.Decide(w.space, nil, nil, nil, loop.Budget{Campaign: "oracle", Number: 1, Make: make}, 1)
+	round, err := decide.Decide(w.space, nil, nil, nil, space.Budget{Campaign: "oracle", Number: 1, Make: make}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	learner := shapes.NewLearner(shapes.LearnerOptions{Seed: 1, Steps: 900})
-	if err := w.generate(&round, loop.Train, func(s generatedSample) { learner.Add(&s.picture, s.class, 1) }); err != nil {
+	if err := w.generate(&round, sample.Train, func(s generatedSample) { learner.Add(&s.picture, s.class, 1) }); err != nil {
 		t.Fatal(err)
 	}
 	if err := learner.Train(t.Context()); err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hone/bench/measure"
-	"hone/loop"
+	"hone/loop/decide"
 )
 
 // plot draws worst-slice accuracy against training samples as an SVG with dark-mode support: a panel per world and a
@@ -72,7 +72,7 @@ func plotY(accuracy float64) float64 {
 
 // prominent reports whether a strategy is drawn with a thick line and a confidence band.
 func prominent(strategy string) bool {
-	return strategy == loop.StrategyHone || strategy == loop.StrategyUniform
+	return strategy == decide.StrategyHone || strategy == decide.StrategyUniform
 }
 
 // strategyColour returns the CSS variable for a strategy's colour, with gray as the fallback.

@@ -11,6 +11,10 @@ import (
 
 	"hone/bench/measure"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // recall measures slice discovery on tables with known ground truth: either no slice, or four slices of .5 to 2 % of
@@ -186,9 +190,9 @@ type table struct {
 func (t *trial) table(seed, n uint64) *table {
 	out := &table{trial: t, space: &loop.Space{Name: "table", Version: 1}, random: rand.New(rand.NewPCG(seed, n))}
 	for f, levels := range t.factorLevels() {
-		factor := loop.Factor{Name: fmt.Sprintf("f%d", f), Kind: loop.Categorical}
+		factor := loop.Factor{Name: fmt.Sprintf("f%d", f), Kind: space.Categorical}
 		if f < t.ordinal {
-			factor.Kind = loop.Ordinal
+			factor.Kind = space.Ordinal
 		}
 
 		sum := 0.0
@@ -224,13 +228,13 @@ func (t *table) plant() {
 		slices.Sort(factors)
 
 		for _, f := range factors {
-			p := loop.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels))}
+			p := space.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels))}
 			slice = append(slice, p)
 			mass *= t.space.Factors[f].Levels[p.Level].Target
 		}
 
 		sharesLevel := slices.ContainsFunc(t.planted, func(other loop.Slice) bool {
-			return slices.ContainsFunc(slice, func(p loop.Predicate) bool { return other.Level(p.Factor) == p.Level })
+			return slices.ContainsFunc(slice, func(p space.Predicate) bool { return other.Level(p.Factor) == p.Level })
 		})
 		if mass >= .005 && mass <= .02 && !sharesLevel {
 			t.planted = append(t.planted, slice)
@@ -265,7 +269,7 @@ func (t *table) draw() {
 		t.errors = append(t.errors, t.outcome(codes, rate))
 		for f, code := range codes {
 			if t.missing > 0 && t.random.Float64() < t.missing {
-				code = loop.Unknown
+				code = space.Unknown
 			}
 			t.codes[f] = append(t.codes[f], code)
 		}
@@ -331,8 +335,8 @@ func (t *table) score(found []loop.Slice) (hits, wrong int) {
 
 // survey returns the slices that slice discovery finds, including the uncertain ones.
 func (t *table) survey() ([]loop.Slice, error) {
-	rows := &loop.Rows{Space: t.space, Codes: t.codes, Error: t.errors, Group: t.groups}
-	search := loop.DefaultSearch()
+	rows := &evidence.Rows{Space: t.space, Codes: t.codes, Error: t.errors, Group: t.groups}
+	search := evidence.DefaultSearch()
 	if t.longestRange > 0 {
 		search.Runs = t.longestRange
 	}
@@ -369,14 +373,14 @@ func (t *table) probe() ([]loop.Slice, error) {
 		return nil, err
 	}
 
-	sampler, err := loop.NewSampler(t.space, round)
+	sampler, err := space.NewSampler(t.space, round)
 	if err != nil {
 		return nil, err
 	}
 
 	for i := range round.Components {
 		c := &round.Components[i]
-		if c.Domain != loop.Evaluation {
+		if c.Domain != sample.Evaluation {
 			continue
 		}
 
@@ -386,12 +390,12 @@ func (t *table) probe() ([]loop.Slice, error) {
 				return nil, err
 			}
 
-			e.Append(loop.Line{
+			e.Append(evidence.Line{
 				Codes:    x.Codes,
 				Source:   c.Source,
-				Origin:   loop.Synthetic,
+				Origin:   evidence.Synthetic,
 				Rows:     1,
-				Weight:   max(1, int64(sampler.Weight(c.Domain, c.Number, x.Codes)*loop.MicroUnits)),
+				Weight:   max(1, int64(sampler.Weight(c.Domain, c.Number, x.Codes)*evidence.MicroUnits)),
 				Failures: int64(t.outcome(x.Codes, tableRate)),
 			})
 		}
@@ -418,7 +422,7 @@ func boostedSlices(round *loop.Round) []loop.Slice {
 	var out []loop.Slice
 	for i := range round.Components {
 		c := &round.Components[i]
-		if c.Domain == loop.Train && len(c.Slice) > 0 && c.Reason.Value > 0 {
+		if c.Domain == sample.Train && len(c.Slice) > 0 && c.Reason.Value > 0 {
 			out = append(out, c.Slice)
 		}
 	}
@@ -429,7 +433,7 @@ func boostedSlices(round *loop.Round) []loop.Slice {
 func (t *table) evidence() *loop.Evidence {
 	e := &loop.Evidence{}
 	for row := range t.errors {
-		l := loop.Line{Source: loop.SourceTarget, Origin: loop.Synthetic, Rows: 1, Failures: int64(t.errors[row])}
+		l := evidence.Line{Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 1, Failures: int64(t.errors[row])}
 		for f := range t.codes {
 			l.Codes = append(l.Codes, t.codes[f][row])
 		}
@@ -450,7 +454,7 @@ func (t *table) decideFirstRound(e *loop.Evidence) (*loop.Round, error) {
 
 // decideRound decides the round that follows previous, which may be nil, with a budget of probes.
 func (t *table) decideRound(e *loop.Evidence, previous *loop.Round, probes uint64) (*loop.Round, error) {
-	policy := loop.DefaultPolicy()
+	policy := decide.DefaultPolicy()
 	policy.Name = "recall"
 	policy.Version = 1
 	if t.longestRange > 0 {
@@ -459,8 +463,8 @@ func (t *table) decideRound(e *loop.Evidence, previous *loop.Round, probes uint6
 
 	// Boost every finding, however small its value.
 	policy.Shares.Smallest = 1e-6
-	campaign := loop.Campaign{Name: "recall", Samples: 1 << 20, Evaluation: loop.EvaluationPlan{Probe: probes}}
+	campaign := loop.Campaign{Name: "recall", Samples: 1 << 20, Evaluation: space.EvaluationPlan{Probe: probes}}
 	budget := budgetAfter(previous, t.space, campaign)
-	round, err := loop.Decide(t.space, &policy, previous, e, budget, 1)
+	round, err := decide.Decide(t.space, &policy, previous, e, budget, 1)
 	return &round, err
 }

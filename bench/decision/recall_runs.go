@@ -8,6 +8,7 @@ import (
 	"hone/bench/measure"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file measures whether the search recalls slices that contain a run, which is a range of adjacent levels of an
@@ -115,14 +116,14 @@ func (t *table) plantRuns() {
 		// Draw a candidate of single levels.
 		var slice loop.Slice
 		for _, f := range t.random.Perm(len(t.space.Factors))[:predicates] {
-			slice = slice.With(loop.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels))})
+			slice = slice.With(space.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels))})
 		}
 
 		// Replace the last predicate with a run on one of the first two factors.
 		if kind != kindLevels {
 			f := t.random.IntN(2)
 			n := 2 + t.random.IntN(3)
-			slice = slice[:len(slice)-1].With(loop.Predicate{
+			slice = slice[:len(slice)-1].With(space.Predicate{
 				Factor: f,
 				Level:  t.random.IntN(len(t.space.Factors[f].Levels) - n + 1),
 				Run:    n - 1, // the levels after the first
@@ -131,7 +132,7 @@ func (t *table) plantRuns() {
 
 		mass := t.mass(slice)
 		sharesLevel := slices.ContainsFunc(t.planted, func(other loop.Slice) bool {
-			return slices.ContainsFunc(slice, func(p loop.Predicate) bool {
+			return slices.ContainsFunc(slice, func(p space.Predicate) bool {
 				q := other.Of(p.Factor)
 				return q != nil && p.Level <= q.Last() && q.Level <= p.Last()
 			})
@@ -197,7 +198,7 @@ var kindNames = [3]string{"ranges", "ranges with a level", "pairs of levels"}
 
 func kindOf(planted loop.Slice) int {
 	switch {
-	case !slices.ContainsFunc(planted, func(p loop.Predicate) bool { return p.Run > 0 }):
+	case !slices.ContainsFunc(planted, func(p space.Predicate) bool { return p.Run > 0 }):
 		return kindLevels
 	case len(planted) == 1:
 		return kindRun

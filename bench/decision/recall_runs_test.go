@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Planted runs have the rows and the failures that they are said to have, and their
@@ -12,7 +13,7 @@ import (
 func TestPlantedRuns(t *testing.T) {
 	kind := trial{rows: 100_000, levels: orderedLevels, ordinal: orderedFactors, plantRanges: true}
 	table := kind.table(1, 1)
-	if len(table.planted) != plantedSlices || table.space.Factors[2].Kind != loop.Ordinal || table.space.Factors[3].Kind != loop.Categorical {
+	if len(table.planted) != plantedSlices || table.space.Factors[2].Kind != space.Ordinal || table.space.Factors[3].Kind != space.Categorical {
 		t.Fatalf("%d planted in %+v", len(table.planted), table.space)
 	}
 
@@ -48,7 +49,7 @@ func TestPlantedRuns(t *testing.T) {
 }
 
 func TestOverlap(t *testing.T) {
-	factor := loop.Factor{Name: "f", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "a", Target: .1}, {Name: "b", Target: .2}, {Name: "c", Target: .3}, {Name: "d", Target: .4}}}
+	factor := loop.Factor{Name: "f", Kind: space.Ordinal, Levels: []loop.Level{{Name: "a", Target: .1}, {Name: "b", Target: .2}, {Name: "c", Target: .3}, {Name: "d", Target: .4}}}
 	table := table{trial: &trial{plantRanges: true}, space: &loop.Space{Factors: []loop.Factor{factor, factor}}}
 	planted := loop.Slice{{Factor: 0, Level: 1, Run: 1}}
 	for _, c := range []struct {
@@ -56,7 +57,7 @@ func TestOverlap(t *testing.T) {
 		want  float64
 	}{
 		{planted, 1}, {loop.Slice{{Factor: 0, Level: 2, Run: 1}}, .3 / .9}, {loop.Slice{{Factor: 0, Level: 0}}, 0},
-		{loop.Slice{{Factor: 0, Level: 1}}, .4}, {planted.With(loop.Predicate{Factor: 1, Level: 3}), .4}, {loop.Slice{{Factor: 1, Level: 3}}, .2 / .7},
+		{loop.Slice{{Factor: 0, Level: 1}}, .4}, {planted.With(space.Predicate{Factor: 1, Level: 3}), .4}, {loop.Slice{{Factor: 1, Level: 3}}, .2 / .7},
 	} {
 		if got := table.overlap(planted, c.other); math.Abs(got-c.want) > 1e-9 {
 			t.Errorf("%v: %v, want %v", c.other, got, c.want)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // TestTables: what is planted is as rare, and fails as often, as the bench says;
@@ -62,7 +63,7 @@ func TestJudge(t *testing.T) {
 	}{
 		"as planted": {one, 1, 0},
 		"parent":     {one[:1], 0, 0},
-		"child":      {one.With(loop.Predicate{Factor: 5, Level: 0}), 0, 0},
+		"child":      {one.With(space.Predicate{Factor: 5, Level: 0}), 0, 0},
 		"beside":     {loop.Slice{{Factor: 0, Level: 1}, {Factor: 2, Level: 2}}, 0, 1},
 	} {
 		if hits, wrong := table.score([]loop.Slice{c.found}); hits != c.hits || wrong != c.wrong {

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"hone/bench/measure"
-	"hone/loop"
+	"hone/loop/decide"
 	"hone/tests/long"
 )
 
@@ -19,7 +19,7 @@ import (
 func TestResults(t *testing.T) {
 	long.Large(t)
 	o := small(t)
-	o.strategies = []string{loop.StrategyHone, loop.StrategyTarget}
+	o.strategies = []string{decide.StrategyHone, decide.StrategyTarget}
 	o.seeds, o.rounds, o.maxRounds = 1, 2, 2
 	measures, err := samples{}.run(t.Context(), o)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"hone/bench/measure"
-	"hone/loop"
 	"hone/loop/decide"
 )
 
@@ -41,7 +40,7 @@ func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 			return nil, err
 		}
 
-		uniform := campaignsOf(campaigns, name, withPlantedSlices, loop.StrategyUniform)
+		uniform := campaignsOf(campaigns, name, withPlantedSlices, decide.StrategyUniform)
 		for _, strategy := range o.comparedStrategies() {
 			c := comparison{
 				name:           "samples/" + name + "/" + strategy,
@@ -49,14 +48,14 @@ func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 				treatment:      campaignsOf(campaigns, name, withPlantedSlices, strategy),
 				uniform:        uniform,
 				deploymentMass: deploymentMass,
-				goals:          strategy == loop.StrategyHone,
+				goals:          strategy == decide.StrategyHone,
 			}
 			out = append(out, c.measures()...)
 		}
 
-		if hone := campaignsOf(campaigns, name, withoutPlantedSlices, loop.StrategyHone); len(hone) > 0 {
+		if hone := campaignsOf(campaigns, name, withoutPlantedSlices, decide.StrategyHone); len(hone) > 0 {
 			out = append(out, nullWorldLoss("samples/"+name, o.seedList(),
-				hone, campaignsOf(campaigns, name, withoutPlantedSlices, loop.StrategyUniform)))
+				hone, campaignsOf(campaigns, name, withoutPlantedSlices, decide.StrategyUniform)))
 		}
 	}
 
@@ -65,8 +64,8 @@ func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 
 // comparedStrategies returns the requested strategies, with uniform and hone first.
 func (o *options) comparedStrategies() []string {
-	out := []string{loop.StrategyUniform}
-	for _, s := range append([]string{loop.StrategyHone}, loop.Strategies()...) {
+	out := []string{decide.StrategyUniform}
+	for _, s := range append([]string{decide.StrategyHone}, decide.Strategies()...) {
 		if slices.Contains(o.strategies, s) && !slices.Contains(out, s) {
 			out = append(out, s)
 		}
@@ -83,9 +82,9 @@ func (o *options) samplesSettings() []settings {
 			for _, strategy := range o.comparedStrategies() {
 				out = append(out, o.settings(world, strategy, seed, withPlantedSlices))
 			}
-			if slices.Contains(o.strategies, loop.StrategyHone) {
-				out = append(out, o.settings(world, loop.StrategyHone, seed, withoutPlantedSlices),
-					o.settings(world, loop.StrategyUniform, seed, withoutPlantedSlices))
+			if slices.Contains(o.strategies, decide.StrategyHone) {
+				out = append(out, o.settings(world, decide.StrategyHone, seed, withoutPlantedSlices),
+					o.settings(world, decide.StrategyUniform, seed, withoutPlantedSlices))
 			}
 		}
 	}
@@ -108,7 +107,7 @@ func (o *options) settings(world, strategy string, seed uint64, null bool) setti
 		Steps:          o.steps,
 		WeightExponent: weightExponent,
 	}
-	if strategy == loop.StrategyUniform && !null {
+	if strategy == decide.StrategyUniform && !null {
 		s.MaxRounds = o.maxRounds // uniform goes on until its worst slice reaches targetAccuracy, or for this many rounds
 	}
 	return s
@@ -281,7 +280,7 @@ func (c *comparison) samplesToTarget(
 	m := measure.Measure{Name: c.name + "/" + name, Value: mean(treatment), Unit: "samples"}.Against(mean(uniform)).
 		Within(math.Exp(lower), math.Exp(upper))
 	m.Ratio = &ratio
-	if c.treatment[0].Strategy == loop.StrategyUniform { // both sides are the same campaigns, so report them once
+	if c.treatment[0].Strategy == decide.StrategyUniform { // both sides are the same campaigns, so report them once
 		uniformCensored = 0
 	}
 

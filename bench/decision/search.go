@@ -17,6 +17,8 @@ import (
 	"hone/bench/measure"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/evidence"
+	loopspace "hone/loop/space"
 )
 
 // search times exact slice discovery on ten million rows. It also times the SliceLine objective on Adult, and compares
@@ -72,8 +74,8 @@ var largePlanted = []loop.Slice{
 }
 
 // largeTable draws n rows. Each is a hash of its number, by integer arithmetic alone.
-func largeTable(space *loop.Space, n int) *loop.Rows {
-	r := &loop.Rows{Space: space, Codes: make([][]loop.Code, largeFactors), Error: make([]float64, n), Each: parallel}
+func largeTable(space *loop.Space, n int) *evidence.Rows {
+	r := &evidence.Rows{Space: space, Codes: make([][]loop.Code, largeFactors), Error: make([]float64, n), Each: parallel}
 
 	// draw is the SplitMix64 hash, and below maps a hash evenly to the numbers below limit.
 	below := func(hash, limit uint64) uint64 { return ((hash >> 32) * limit) >> 32 }
@@ -114,7 +116,7 @@ func largeTable(space *loop.Space, n int) *loop.Rows {
 func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 	space := &loop.Space{Name: "many"}
 	for f := range largeFactors {
-		factor := loop.Factor{Name: fmt.Sprint("f", f), Kind: loop.Categorical}
+		factor := loop.Factor{Name: fmt.Sprint("f", f), Kind: loopspace.Categorical}
 		for l := range largeLevels {
 			factor.Levels = append(factor.Levels, loop.Level{Name: fmt.Sprint("l", l)})
 		}
@@ -128,7 +130,7 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 	runtime.ReadMemStats(&base)
 	peak := watchHeap(ctx)
 	start := time.Now()
-	survey, err := rows.Survey(loop.DefaultSearch())
+	survey, err := rows.Survey(evidence.DefaultSearch())
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +139,7 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 
 	found := 0
 	for _, slice := range largePlanted {
-		if slices.ContainsFunc(survey.Findings, func(f loop.Finding) bool { return f.Slice.Equal(slice) }) {
+		if slices.ContainsFunc(survey.Findings, func(f evidence.Finding) bool { return f.Slice.Equal(slice) }) {
 			found++
 		}
 	}
@@ -220,15 +222,15 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 		columns += len(rows.Space.Factors[f].Levels)
 	}
 
-	objective := loop.Objective{
+	objective := evidence.Objective{
 		Alpha:   adultAlpha,
 		Support: int(math.Ceil(adultSupport * float64(len(rows.Error)))),
 		Top:     adultTop,
 	}
 
 	// timed repeats a search. It returns the best slices, the median time and all times, in milliseconds.
-	timed := func(objective loop.Objective) ([]loop.ScoredSlice, float64, []float64, error) {
-		var best []loop.ScoredSlice
+	timed := func(objective evidence.Objective) ([]evidence.ScoredSlice, float64, []float64, error) {
+		var best []evidence.ScoredSlice
 		var durations []float64
 		for range measure.OrQuick(20, 1) {
 			start := time.Now()
@@ -303,7 +305,7 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 
 // runPeer writes the table for the sliceline script in bench/peers, runs it, and returns its scores and milliseconds.
 func runPeer(
-	ctx context.Context, o *options, rows *loop.Rows, objective loop.Objective,
+	ctx context.Context, o *options, rows *evidence.Rows, objective evidence.Objective,
 ) (scores []float64, millis float64, err error) {
 	file, err := os.CreateTemp("", "adult-*.csv")
 	if err != nil {
@@ -338,7 +340,7 @@ func runPeer(
 }
 
 // readAdult reads the training split. A row is an error if a fitted logistic regression misclassifies it.
-func readAdult(path string) (*loop.Rows, error) {
+func readAdult(path string) (*evidence.Rows, error) {
 	table, err := readTable(adultFiles(path)[0])
 	if err != nil {
 		return nil, err

@@ -6,6 +6,9 @@ import (
 
 	"hone/bench/measure"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // stability measures how much a strategy's mixture changes between rounds: oscillation makes a fleet warm up and cool
@@ -29,7 +32,7 @@ func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error)
 		for _, world := range o.worlds {
 			for _, strategy := range o.comparedStrategies()[1:] {
 				wanted = append(wanted, o.settings(world, strategy, seed, false))
-				if strategy == loop.StrategyHone {
+				if strategy == decide.StrategyHone {
 					wanted = append(wanted, o.settings(world, strategy, seed, true))
 				}
 			}
@@ -124,7 +127,7 @@ func (o *options) noise(ctx context.Context) ([]measure.Measure, error) {
 				Seeds: o.seedList(),
 				Note:  "mean distance between consecutive mixtures when failures do not depend on the scenario",
 			}.Within(lower, upper)
-			if strategy == loop.StrategyHone {
+			if strategy == decide.StrategyHone {
 				noise = noise.WithGoal(m <= maxNoiseVariation, "<= %v", maxNoiseVariation)
 			}
 
@@ -139,23 +142,23 @@ func (o *options) noise(ctx context.Context) ([]measure.Measure, error) {
 // variation is the total variation (TV) between the training mixtures of two rounds: the share of probability that
 // moves, from 0 to 1. It is estimated from the first round's scenarios.
 func (w *world) variation(a, b *loop.Round) (float64, error) {
-	p, err := loop.NewSampler(w.space, a)
+	p, err := space.NewSampler(w.space, a)
 	if err != nil {
 		return 0, err
 	}
 
-	q, err := loop.NewSampler(w.space, b)
+	q, err := space.NewSampler(w.space, b)
 	if err != nil {
 		return 0, err
 	}
 
 	var drawn [][]loop.Code
 	for i := range a.Components {
-		if a.Components[i].Domain != loop.Train {
+		if a.Components[i].Domain != sample.Train {
 			continue
 		}
 		for index := range a.Components[i].Quota {
-			x, err := p.Scenario(loop.Train, a.Components[i].Number, index)
+			x, err := p.Scenario(sample.Train, a.Components[i].Number, index)
 			if err != nil {
 				return 0, err
 			}

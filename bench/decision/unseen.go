@@ -6,7 +6,7 @@ import (
 
 	"hone/bench/measure"
 	"hone/examples/shapes"
-	"hone/loop"
+	"hone/loop/decide"
 )
 
 // unseen measures campaigns that generate no evaluation samples, as the demo's: the learner tests each training sample
@@ -38,23 +38,23 @@ func (unseen) run(ctx context.Context, o *options) (out []measure.Measure, err e
 	}
 
 	for _, name := range o.worlds {
-		uniform := run(name, loop.StrategyUniform, seeds, false, shapes.Temper)
+		uniform := run(name, decide.StrategyUniform, seeds, false, shapes.Temper)
 		compared := []comparison{{
 			name:      "unseen/" + name + "/hone",
 			seeds:     seeds,
-			treatment: run(name, loop.StrategyHone, seeds, false, shapes.Temper),
+			treatment: run(name, decide.StrategyHone, seeds, false, shapes.Temper),
 		}}
 
 		for _, temper := range []float64{0, 1} {
 			compared = append(compared, comparison{
 				name:      fmt.Sprintf("unseen/%s/hone, weights^%g", name, temper),
 				seeds:     halfSeeds,
-				treatment: run(name, loop.StrategyHone, halfSeeds, false, temper),
+				treatment: run(name, decide.StrategyHone, halfSeeds, false, temper),
 			})
 		}
 
-		nullHone := run(name, loop.StrategyHone, halfSeeds, true, shapes.Temper)
-		nullUniform := run(name, loop.StrategyUniform, halfSeeds, true, shapes.Temper)
+		nullHone := run(name, decide.StrategyHone, halfSeeds, true, shapes.Temper)
+		nullUniform := run(name, decide.StrategyUniform, halfSeeds, true, shapes.Temper)
 		if err != nil {
 			return nil, err
 		}

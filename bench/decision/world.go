@@ -6,6 +6,9 @@ import (
 	"hone/bench/measure"
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/spec"
 )
 
@@ -94,7 +97,7 @@ func emptyWorld(
 
 // generatedSample is one sample that passed the gate.
 type generatedSample struct {
-	component *loop.Component
+	component *space.Component
 	codes     []loop.Code
 	weight    float64
 	picture   shapes.Picture
@@ -103,8 +106,8 @@ type generatedSample struct {
 
 // generate generates a round's samples of one domain, in manifest order. As in production, a sample that the gate would
 // reject is retried with the next attempt number.
-func (w *world) generate(round *loop.Round, domain loop.Domain, emit func(generatedSample)) error {
-	sampler, err := loop.NewSampler(w.space, round)
+func (w *world) generate(round *loop.Round, domain sample.Domain, emit func(generatedSample)) error {
+	sampler, err := space.NewSampler(w.space, round)
 	if err != nil {
 		return err
 	}
@@ -136,7 +139,7 @@ func (w *world) generate(round *loop.Round, domain loop.Domain, emit func(genera
 					Index:     index,
 					Attempt:   attempt,
 				}
-				s.picture, s.class, err = w.draw(s.codes, loop.SampleSeed(round.Seed, name))
+				s.picture, s.class, err = w.draw(s.codes, sample.SampleSeed(round.Seed, name))
 				if err != nil {
 					return err
 				}
@@ -170,22 +173,22 @@ const (
 // testSet generates the fixed test set for all campaigns of a seed, as a campaign of evaluation samples only.
 func (w *world) testSet(seed uint64) (*shapes.Exam, error) {
 	perSlice := measure.OrQuick[uint64](testSetPerSlice, 10)
-	plan := loop.EvaluationPlan{Target: measure.OrQuick[uint64](testSetTarget, 40)}
+	plan := space.EvaluationPlan{Target: measure.OrQuick[uint64](testSetTarget, 40)}
 	for _, slice := range w.learnable {
-		plan.Pinned = append(plan.Pinned, loop.Pinned{Slice: slice, Count: perSlice})
+		plan.Pinned = append(plan.Pinned, space.Pinned{Slice: slice, Count: perSlice})
 	}
 
-	policy := loop.DefaultPolicy()
+	policy := decide.DefaultPolicy()
 	policy.Name = "exam"
 	policy.Version = 1
 	budget := budgetAfter(nil, w.space, loop.Campaign{Name: "exam", Evaluation: plan})
-	round, err := loop.Decide(w.space, &policy, nil, nil, budget, seed+shapes.ExamSeed)
+	round, err := decide.Decide(w.space, &policy, nil, nil, budget, seed+shapes.ExamSeed)
 	if err != nil {
 		return nil, err
 	}
 
 	testSet := &shapes.Exam{}
-	err = w.generate(&round, loop.Evaluation, func(s generatedSample) {
+	err = w.generate(&round, sample.Evaluation, func(s generatedSample) {
 		testSet.Add(s.component.Number, &s.picture, s.class)
 	})
 	return testSet, err

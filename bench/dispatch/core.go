@@ -23,6 +23,7 @@ import (
 	"hone/gpuworker"
 	"hone/lake"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi"
 )
 
@@ -180,7 +181,7 @@ func (acceptAll) Judge(
 			out[i].Samples = append(out[i].Samples, loop.SampleRow{
 				Campaign: d.Unit.Campaign,
 				Name:     name,
-				Seed:     loop.SampleSeed(definition.Seed, name),
+				Seed:     sample.SampleSeed(definition.Seed, name),
 				Scenario: loop.Scenario{
 					Codes:     make([]loop.Code, len(definition.Space.Factors)),
 					Fractions: make([]uint32, len(definition.Space.Factors)),

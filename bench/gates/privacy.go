@@ -10,6 +10,7 @@ import (
 
 	"hone/gate"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/quality/membership"
 )
 
@@ -136,7 +137,7 @@ func blurred(c labelledImage) labelledImage {
 func addToAudit(ctx context.Context, audit loop.Auditing, samples []*gate.Sample) (loop.Audit, error) {
 	err := audit.Add(ctx, func(yield func([]byte, error) bool) {
 		for _, s := range samples {
-			if b, _, err := loop.AppendSample(nil, "r1-t0-i0-a0", s.Members); !yield(b, err) {
+			if b, _, err := sample.AppendSample(nil, "r1-t0-i0-a0", s.Members); !yield(b, err) {
 				return
 			}
 		}

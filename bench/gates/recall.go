@@ -15,6 +15,7 @@ import (
 	"hone/bench/measure"
 	"hone/gate"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 //go:embed recall.py
@@ -157,7 +158,7 @@ func readCrops(crops []*crop) (*loop.Space, error) {
 	space := &loop.Space{
 		Name:    "crops",
 		Version: 1,
-		Factors: []loop.Factor{{Name: "class", Kind: loop.Categorical}, {Name: "slice", Kind: loop.Categorical}},
+		Factors: []loop.Factor{{Name: "class", Kind: space.Categorical}, {Name: "slice", Kind: space.Categorical}},
 	}
 
 	for _, c := range crops {

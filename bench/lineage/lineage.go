@@ -23,6 +23,8 @@ import (
 	"hone/coordinator/state"
 	"hone/lake"
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 )
 
 // Command returns the command `lineage`.
@@ -229,7 +231,7 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 	if round.Decided == nil {
 		return errors.New("the campaign has no round")
 	}
-	sampler, err := loop.NewSampler(space, &round.Decided.Round)
+	sampler, err := loopspace.NewSampler(space, &round.Decided.Round)
 	if err != nil {
 		return err
 	}
@@ -254,7 +256,7 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 
 	for i := range round.Decided.Round.Components {
 		component := &round.Decided.Round.Components[i]
-		if component.Domain != loop.Train {
+		if component.Domain != sample.Train {
 			continue
 		}
 
@@ -273,14 +275,14 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 // commit writes the rows of n samples of a component, from the index first on, as one part. It commits the part as
 // deliveries of 512 samples.
 func (c *sampleCommitter) commit(
-	ctx context.Context, space *loop.Space, sampler *loop.Sampler, component int, first, n uint64,
+	ctx context.Context, space *loop.Space, sampler *loopspace.Sampler, component int, first, n uint64,
 ) error {
 	const unitSize = 512
 	const fakeWorkers = 100
 	const sampleBytes = 16 << 10 // only claimed: the pack has no such bytes
 	rows := make([]loop.SampleRow, n)
 	for i := range rows {
-		name := loop.Name{Domain: loop.Train, Round: 1, Component: component, Index: first + uint64(i)}
+		name := loop.Name{Domain: sample.Train, Round: 1, Component: component, Index: first + uint64(i)}
 		scenario, err := sampler.Scenario(name.Domain, name.Component, name.Index)
 		if err != nil {
 			return err
@@ -289,7 +291,7 @@ func (c *sampleCommitter) commit(
 		rows[i] = loop.SampleRow{
 			Campaign: tracedCampaign,
 			Name:     name,
-			Seed:     loop.SampleSeed(1, name),
+			Seed:     sample.SampleSeed(1, name),
 			Scenario: scenario,
 			Weight:   1,
 			Digest:   tracedDigest(component, name.Index),
@@ -315,7 +317,7 @@ func (c *sampleCommitter) commit(
 				Accepted: state.FirstOffsets(count),
 				Unit: loop.Unit{
 					Campaign:  tracedCampaign,
-					Domain:    loop.Train,
+					Domain:    sample.Train,
 					Round:     1,
 					Component: component,
 					First:     first + firstRow,
@@ -344,7 +346,7 @@ func (c *sampleCommitter) publish(ctx context.Context) error {
 	_, err := c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		p := state.Publish{Name: "half", Version: 1, Campaign: tracedCampaign}
 		c.node.View(func(s *state.State) {
-			p.Selection = s.Select(tracedCampaign, loop.Train, 1, 1)
+			p.Selection = s.Select(tracedCampaign, sample.Train, 1, 1)
 			p.Sequence = s.Sequence()
 		})
 		rows := int64(0)

@@ -9,6 +9,7 @@ import (
 	"hone/bench/testbed"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // In the campaign's first scaleRounds, the first attempt at one index in a thousand is a planted copy. The first
@@ -28,8 +29,8 @@ func (hexGenerator) Make(_ context.Context, work gpuworker.Work, emit func(uint6
 	for _, s := range work.Samples {
 		seed := s.Seed
 		if s.Name.Index%plantedEvery == plantedIndex && s.Name.Attempt == 0 && s.Name.Round <= scaleRounds {
-			original := loop.Name{Domain: loop.Train, Round: 1, Index: s.Name.Index - uint64(s.Name.Round)}
-			seed = loop.SampleSeed(scaleSeed, original)
+			original := loop.Name{Domain: sample.Train, Round: 1, Index: s.Name.Index - uint64(s.Name.Round)}
+			seed = sample.SampleSeed(scaleSeed, original)
 		}
 
 		var random rand.PCG

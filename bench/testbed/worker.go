@@ -20,6 +20,7 @@ import (
 	"hone/gpuworker"
 	"hone/gpuworker/wire"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // worker is a simulated worker connection. It sends credits, the server answers each with the lease of a unit (a batch
@@ -247,7 +248,7 @@ func (w *worker) handleLeases(ctx context.Context, leases []wire.Lease) {
 	// uploaded (staged) over HTTP, and then delivered alone.
 	batch := w.delivery()
 	for _, l := range leases {
-		unit, err := loop.ParseUnit(l.Unit)
+		unit, err := sample.ParseUnit(l.Unit)
 		if err != nil {
 			w.load.fail(err)
 			return
@@ -258,7 +259,7 @@ func (w *worker) handleLeases(ctx context.Context, leases []wire.Lease) {
 
 		samples, bundle := w.load.generate(unit)
 		if len(bundle) <= w.maxInline {
-			if len(batch.samples)+len(samples) > loop.MaxUnit {
+			if len(batch.samples)+len(samples) > sample.MaxUnit {
 				batch.sendOrQueue()
 			}
 			batch.add(l.Unit, samples, bundle)
@@ -365,7 +366,7 @@ func (c *LoadGenerator) generate(u loop.Unit) (samples []loop.Staged, bundle []b
 		if c.sendBytes {
 			copy(content, u.Name(i).Key())
 			var err error
-			bundle, s.Digest, err = loop.AppendSample(bundle, u.Name(i).Key(),
+			bundle, s.Digest, err = sample.AppendSample(bundle, u.Name(i).Key(),
 				[]loop.Member{{Ext: "bin", Bytes: content}})
 			if err != nil {
 				panic(err) // the key and the member are always valid
@@ -379,7 +380,7 @@ func (c *LoadGenerator) generate(u loop.Unit) (samples []loop.Staged, bundle []b
 	}
 
 	if c.sendBytes {
-		bundle = loop.AppendEnd(bundle)
+		bundle = sample.AppendEnd(bundle)
 	}
 	return samples, bundle
 }

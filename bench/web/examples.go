@@ -24,6 +24,7 @@ import (
 	"hone/bench/measure"
 	"hone/bench/testbed"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 const (
@@ -178,7 +179,7 @@ func importImages(ctx context.Context, client *api.Client, n int) error {
 	pixels := rand.NewChaCha8([32]byte{})
 	for first := 0; first < n; first += unitSize {
 		size := min(unitSize, n-first)
-		unit := api.ImportedUnit("photos", loop.Evaluation, uint64(first), size)
+		unit := api.ImportedUnit("photos", sample.Evaluation, uint64(first), size)
 		// A unit is staged as two files: the archive of its images, and a JSON line that describes each.
 		var bundle, rows []byte
 		for i := range size {
@@ -188,7 +189,7 @@ func importImages(ctx context.Context, client *api.Client, n int) error {
 				return err
 			}
 
-			extended, digest, err := loop.AppendSample(bundle, unit.Name(i).Key(),
+			extended, digest, err := sample.AppendSample(bundle, unit.Name(i).Key(),
 				[]loop.Member{{Ext: "image.png", Bytes: encoded.Bytes()}})
 			if err != nil {
 				return err

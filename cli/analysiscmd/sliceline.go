@@ -14,7 +14,7 @@ import (
 	"hone/dataio/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/evidence"
 	"hone/spec/usage"
 )
 
@@ -56,10 +56,10 @@ func checkObjective(c *cli.Context) error {
 	}
 }
 
-// objective returns the SliceLine parameters from the flags, for a table with that many rows. [loop.Objective] has the
+// objective returns the SliceLine parameters from the flags, for a table with that many rows. [evidence.Objective] has the
 // formula of the score. By default a slice needs 1% of the rows, and at least 32.
-func objective(c *cli.Context, rows int) loop.Objective {
-	o := loop.Objective{Alpha: c.Float64("alpha"), Support: max(32, rows/100), Top: c.Int("top")}
+func objective(c *cli.Context, rows int) evidence.Objective {
+	o := evidence.Objective{Alpha: c.Float64("alpha"), Support: max(32, rows/100), Top: c.Int("top")}
 	if c.IsSet("support") {
 		o.Support = c.Int("support")
 	}

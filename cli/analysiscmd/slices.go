@@ -19,14 +19,14 @@ import (
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/evidence"
 	"hone/spec"
 	"hone/spec/usage"
 )
 
 // SlicesCommand returns `hone slices`.
 func SlicesCommand() *cli.Command {
-	search := loop.DefaultSearch()
+	search := evidence.DefaultSearch()
 	return &cli.Command{
 		Name:      "slices",
 		Usage:     "find the slices where a model fails in a table of evaluation results; needs no server",
@@ -89,7 +89,7 @@ Examples:
 }
 
 // searchTable reads a table, searches it for slices and prints the result.
-func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
+func searchTable(c *cli.Context, path string, search evidence.Search) (err error) {
 	loaded, err := tableinput.Open(c, path)
 	if err != nil {
 		return err

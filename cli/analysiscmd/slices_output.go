@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 	spaces "hone/loop/space"
 )
 
@@ -55,7 +56,7 @@ type baselineJSON struct {
 const examplesShown = 3
 
 // showSlices prints the findings, and the notes on stderr.
-func showSlices(c *cli.Context, encoded *tablefile.Encoded, result *findings.Result, search loop.Search) error {
+func showSlices(c *cli.Context, encoded *tablefile.Encoded, result *findings.Result, search evidence.Search) error {
 	list := []sliceJSON{}
 	for _, finding := range slices.Concat(result.Findings, result.Uncertain) {
 		// The examples are rows that fail or, for a finding about unknown errors, rows whose error is unknown.
@@ -147,7 +148,7 @@ func writeSlices(w io.Writer, encoded *tablefile.Encoded, result *findings.Resul
 }
 
 // unsearched lists the columns that could hide a finding: those left out, and those unknown in most rows.
-func unsearched(encoded *tablefile.Encoded, rows *loop.Rows) (reasons []string) {
+func unsearched(encoded *tablefile.Encoded, rows *evidence.Rows) (reasons []string) {
 	for _, column := range encoded.LeftOut {
 		if !column.Redundant { // a redundant column duplicates one that was searched
 			reasons = append(reasons, column.Column+" was left out: "+column.Reason)
@@ -166,7 +167,7 @@ func unsearched(encoded *tablefile.Encoded, rows *loop.Rows) (reasons []string) 
 
 // notes describes the searched and skipped columns, the false discovery control, and the search's statistical
 // power.
-func notes(encoded *tablefile.Encoded, result *findings.Result, search loop.Search) []string {
+func notes(encoded *tablefile.Encoded, result *findings.Result, search evidence.Search) []string {
 	rows := result.Searched
 	survey := &result.Survey
 	notes := slices.Clone(encoded.Notes)

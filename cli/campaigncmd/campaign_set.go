@@ -11,6 +11,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/spec/usage"
 )
 
@@ -48,8 +49,8 @@ func setKey(request *api.SetKeys, assignment string) error {
 	switch key {
 	case "keep_rounds":
 		rounds, err := strconv.Atoi(value)
-		if value != "all" && (err != nil || rounds < 1 || rounds > loop.MaxRounds) {
-			return usage.Errorf("%q: keep_rounds is all, or a number from 1 to %d", assignment, loop.MaxRounds)
+		if value != "all" && (err != nil || rounds < 1 || rounds > space.MaxRounds) {
+			return usage.Errorf("%q: keep_rounds is all, or a number from 1 to %d", assignment, space.MaxRounds)
 		}
 		request.KeepRounds = &rounds
 	case "follow_deployment":

@@ -17,6 +17,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/sample"
 	"hone/spec"
 	"hone/spec/specfile"
 	"hone/spec/usage"
@@ -289,7 +290,7 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 }
 
 // validArmName reports whether name can follow the dot in EXPERIMENT.ARM.
-func validArmName(name string) bool { return loop.ValidName(name) && !strings.Contains(name, ".") }
+func validArmName(name string) bool { return sample.ValidName(name) && !strings.Contains(name, ".") }
 
 // varyArms reads --set, --hold and --where into the arms' variations. An arm that only they name is added, with the
 // policy of the control, arms[0]. --where is read after --set, which it requires.

@@ -11,9 +11,10 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/roundnote"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/report/describe"
 )
 
@@ -36,7 +37,7 @@ import (
 // the slices that were damped or quarantined.
 func explain(w io.Writer, r *api.Round) {
 	decision := r.Decision
-	if decision.Strategy == loop.StrategyMake {
+	if decision.Strategy == decide.StrategyMake {
 		explainFixedRequest(w, r)
 		return
 	}
@@ -133,7 +134,7 @@ func writeSignals(w io.Writer, d *api.Decision) {
 func writeBoosts(w io.Writer, d *api.Decision) {
 	boosts := 0
 	for _, component := range d.Components {
-		if component.Domain != loop.Train.String() || len(component.Slice) == 0 {
+		if component.Domain != sample.Train.String() || len(component.Slice) == 0 {
 			continue
 		}
 
@@ -209,7 +210,7 @@ func explainFixedRequest(w io.Writer, r *api.Round) {
 	omitted := 0
 	for i, component := range r.Decision.Components {
 		switch {
-		case component.Domain != loop.Train.String(): // described below
+		case component.Domain != sample.Train.String(): // described below
 		case i >= maxShown:
 			omitted += max(1, len(component.Positions))
 		default:
@@ -222,13 +223,13 @@ func explainFixedRequest(w io.Writer, r *api.Round) {
 		fmt.Fprintf(w, "  and %s more: hone round show %s %d\n", humanize.Thousands(omitted), r.Campaign, r.Round)
 	}
 	evaluation := lists.Filter(r.Decision.Components, func(component api.Component) bool {
-		return component.Domain == loop.Evaluation.String()
+		return component.Domain == sample.Evaluation.String()
 	})
 	writeOtherComponents(w, &api.Decision{Components: evaluation})
 }
 
 // significance describes the statistical support for a boost, which its sentence omits.
-func significance(reason *loop.Reason) string {
+func significance(reason *space.Reason) string {
 	var b strings.Builder
 	fmt.Fprintf(&b,
 		"Based on a smoothed rate of %s in outcomes that count as %.0f independent ones (they are weighted, and earlier models are discounted): %.1f standard deviations above the rest",
@@ -248,7 +249,7 @@ func significance(reason *loop.Reason) string {
 func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var baseShare float64
 	var baseQuota, evaluationQuota, replayQuota, curriculumQuota, submittedQuota uint64
-	var coverage, replay, curriculum *loop.Reason
+	var coverage, replay, curriculum *space.Reason
 	var curriculumSignal string
 
 	// A source is a phrase that says where evaluation samples come from. sources keeps the order of the components.
@@ -257,7 +258,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 
 	// The cases follow the table at the top of this file.
 	for _, component := range d.Components {
-		isTraining := component.Domain == loop.Train.String()
+		isTraining := component.Domain == sample.Train.String()
 		switch {
 		case len(component.Positions) > 0:
 			submittedQuota += component.Quota
@@ -266,22 +267,22 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 			replayQuota += component.Quota
 		case component.Rows > 0 && isTraining:
 			coverage = component.Reason
-		case component.Over == string(loop.OverCurriculum) && component.Reason != nil:
+		case component.Over == string(space.OverCurriculum) && component.Reason != nil:
 			curriculum = component.Reason
 			curriculumSignal = cmp.Or(component.Signal, component.Name)
 			curriculumQuota += component.Quota
 		case isTraining && len(component.Slice) == 0:
 			baseShare += component.Share
 			baseQuota += component.Quota
-		case component.Domain == loop.Evaluation.String():
+		case component.Domain == sample.Evaluation.String():
 			evaluationQuota += component.Quota
 
 			// All components drawn from the mixture count as one source.
 			source := "from the " + component.Source
-			if loop.Source(component.Source) == loop.SourceProbe {
+			if space.Source(component.Source) == space.SourceProbe {
 				source = "to probe " + component.Name
 			}
-			if loop.Source(component.Source) == loop.SourcePinned {
+			if space.Source(component.Source) == space.SourcePinned {
 				source = "of " + component.Name
 			}
 			if quotas[source] == 0 {

@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/report/describe"
 	"hone/spec/usage"
 )
@@ -48,8 +49,8 @@ Examples:
 			switch {
 			case c.IsSet("samples") && c.IsSet("money"):
 				return usage.Errorf("%s takes --samples or --money, not both", c.Command.HelpName)
-			case c.IsSet("samples") && (horizon.Samples < 1 || horizon.Samples >= loop.MaxQuota):
-				return usage.Errorf("--samples must be from 1 to %d, not %d", loop.MaxQuota-1, horizon.Samples)
+			case c.IsSet("samples") && (horizon.Samples < 1 || horizon.Samples >= sample.MaxQuota):
+				return usage.Errorf("--samples must be from 1 to %d, not %d", sample.MaxQuota-1, horizon.Samples)
 			case c.IsSet("money") && !(horizon.Money > 0 && horizon.Money <= loop.MaxMoney):
 				return usage.Errorf("--money must be above 0, not %v", horizon.Money)
 			}

@@ -11,7 +11,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/loop"
+	"hone/loop/decide"
 	"hone/spec/usage"
 )
 
@@ -147,12 +147,12 @@ func showDiff(c *cli.Context, diff api.PolicyDiff, from, to string) error {
 	})
 }
 
-func writeChanges(w io.Writer, changes []loop.PolicyChange, from, to string) {
+func writeChanges(w io.Writer, changes []decide.PolicyChange, from, to string) {
 	if len(changes) == 0 {
 		fmt.Fprintf(w, "%s and %s have the same settings.\n", humanize.Printable(from), humanize.Printable(to))
 		return
 	}
-	cmdutil.WriteList(w, []string{"KEY", from, to}, changes, func(c loop.PolicyChange) []string {
+	cmdutil.WriteList(w, []string{"KEY", from, to}, changes, func(c decide.PolicyChange) []string {
 		return []string{c.Key, c.From, c.To}
 	})
 }

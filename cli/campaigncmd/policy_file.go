@@ -18,13 +18,14 @@ import (
 	"hone/coordinator/leader"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/spec"
 	"hone/spec/usage"
 )
 
 // policyDocument is a parsed policy with its source text and a label for output.
 type policyDocument struct {
-	loop.Policy
+	decide.Policy
 	label, text string
 }
 
@@ -108,7 +109,7 @@ type checkedPolicy struct {
 	Name     string `json:"name"`
 	Strategy string `json:"strategy"`
 	// Changes are the settings that differ from the defaults.
-	Changes []loop.PolicyChange `json:"changes"`
+	Changes []decide.PolicyChange `json:"changes"`
 }
 
 func policyCheckCommand() *cli.Command {
@@ -141,7 +142,7 @@ Example:
 
 				// Decide a first round, without a previous round or evidence and with the seed 1, only to see whether
 				// that fails.
-				if _, err := loop.Decide(&space, &policy.Policy, nil, nil, budget, 1); err != nil {
+				if _, err := decide.Decide(&space, &policy.Policy, nil, nil, budget, 1); err != nil {
 					return fmt.Errorf("%s does not fit %s: %w", file, path, err)
 				}
 			}

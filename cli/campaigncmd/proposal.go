@@ -17,6 +17,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/spec"
 	"hone/spec/usage"
 )
@@ -168,16 +169,16 @@ Examples:
 				return cmdutil.Misusef(c, "needs --share or --ban, and not both")
 			}
 
-			override := loop.Override{Slice: slice}
+			override := space.Override{Slice: slice}
 			var amend api.Amend
 			if c.Bool("ban") {
-				amend.Bans = []loop.Override{override}
+				amend.Bans = []space.Override{override}
 			} else {
 				override.Share, err = parseShareFlag("share", c.String("share"))
 				if err != nil {
 					return err
 				}
-				amend.Pins = []loop.Override{override}
+				amend.Pins = []space.Override{override}
 			}
 
 			proposal, err := selectedProposal(c)

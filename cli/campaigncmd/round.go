@@ -11,7 +11,8 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
-	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // RoundCommand returns `hone round`.
@@ -158,7 +159,7 @@ func armOf(component *api.Component) string {
 	switch {
 	case component.Canary:
 		return "canary"
-	case component.Domain == loop.Evaluation.String() && loop.Source(component.Source) != loop.SourceMixture:
+	case component.Domain == sample.Evaluation.String() && space.Source(component.Source) != space.SourceMixture:
 		return ""
 	}
 	return "stable"

@@ -15,6 +15,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/report/describe"
 	"hone/runner/generation/campaigns"
 	"hone/spec/usage"
@@ -199,7 +200,7 @@ func formatYield(y *api.Yield) string {
 	if y == nil {
 		return "not known"
 	}
-	return describe.Interval(&loop.Interval{Lower: y.Lower, Expected: y.Expected, Upper: y.Upper})
+	return describe.Interval(&evidence.Interval{Lower: y.Lower, Expected: y.Expected, Upper: y.Upper})
 }
 
 // writeSimulatedRounds prints one line per round.

@@ -11,7 +11,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/decide"
 )
 
 // maxSpaceChanges is the number of a space's changes that are printed. JSON has them all.
@@ -64,8 +64,8 @@ func writeSpacePut(w io.Writer, put *api.SpacePut) {
 	}
 }
 
-func writeSpaceChanges(w io.Writer, changes []loop.PolicyChange) {
-	for _, line := range humanize.Abbreviate(lists.Map(changes, loop.PolicyChange.String), maxSpaceChanges) {
+func writeSpaceChanges(w io.Writer, changes []decide.PolicyChange) {
+	for _, line := range humanize.Abbreviate(lists.Map(changes, decide.PolicyChange.String), maxSpaceChanges) {
 		fmt.Fprintln(w, "  "+humanize.Printable(line))
 	}
 }

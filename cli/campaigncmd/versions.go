@@ -13,7 +13,7 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/decide"
 	"hone/spec/usage"
 )
 
@@ -59,7 +59,7 @@ func writeHistory(w io.Writer, history *api.PolicyHistory) {
 }
 
 // summariseChanges describes a version's changes in one line.
-func summariseChanges(first bool, changes []loop.PolicyChange) string {
+func summariseChanges(first bool, changes []decide.PolicyChange) string {
 	const maxShown = 3
 	switch {
 	case first:
@@ -67,7 +67,7 @@ func summariseChanges(first bool, changes []loop.PolicyChange) string {
 	case len(changes) == 0:
 		return "nothing"
 	}
-	return strings.Join(humanize.Abbreviate(lists.Map(changes, loop.PolicyChange.String), maxShown), "; ")
+	return strings.Join(humanize.Abbreviate(lists.Map(changes, decide.PolicyChange.String), maxShown), "; ")
 }
 
 // rollbackCommand returns a rollback command. details ends its help.

@@ -10,6 +10,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/spec/usage"
 )
 
@@ -119,7 +120,7 @@ func OnVersioned(argName string, action func(c *cli.Context, name string, versio
 // ParseDigests parses the positional arguments as digests.
 func ParseDigests(c *cli.Context) (digests []loop.Digest, err error) {
 	for _, text := range c.Args().Slice() {
-		digest, err := loop.ParseDigest(text)
+		digest, err := sample.ParseDigest(text)
 		if err != nil {
 			return nil, usage.Errorf("%v", err)
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
-	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // OrEmpty makes a nil slice encode as [] in JSON.
@@ -73,7 +73,7 @@ func Points(x float64) string {
 
 // Gain formats a difference of failure rates as the gain in accuracy, with its interval. The gain is the negated
 // difference, so the bounds change places.
-func Gain(failureDiff loop.Interval) string {
+func Gain(failureDiff evidence.Interval) string {
 	return fmt.Sprintf("%s (%+.1f to %+.1f)",
 		Points(-failureDiff.Expected), -100*failureDiff.Upper, -100*failureDiff.Lower)
 }

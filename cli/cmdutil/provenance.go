@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // ShownCampaign is what hone campaign show prints.
@@ -81,7 +82,7 @@ func WarnOfVersions(w io.Writer, madeBy []api.MadeCount) {
 // with each dataset of the other split.
 func WarnOfLeakage(w io.Writer, d *api.Dataset, shared []api.Source) {
 	otherSplit := "training"
-	if d.Split == loop.Train.String() {
+	if d.Split == sample.Train.String() {
 		otherSplit = "evaluation"
 	}
 	for _, s := range shared {

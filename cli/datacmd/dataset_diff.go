@@ -11,7 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
-	"hone/loop"
+	"hone/loop/sample"
 	"hone/report/describe"
 	"hone/spec/usage"
 )
@@ -63,7 +63,7 @@ func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 	fmt.Fprintf(w, "%s has %s, %s has %s\n",
 		d.A, humanize.Count(d.Samples[0], "sample"), d.B, humanize.Thousands(d.Samples[1]))
 
-	training := loop.Train.String()
+	training := sample.Train.String()
 	onlyOneIsTraining := (d.Splits[0] == training) != (d.Splits[1] == training)
 	if d.Shared > 0 && onlyOneIsTraining {
 		fmt.Fprintf(w,

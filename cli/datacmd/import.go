@@ -20,6 +20,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/runner/project"
 	"hone/spec"
 	"hone/spec/period"
@@ -66,9 +68,9 @@ Examples:
 		Flags: append([]cli.Flag{
 			flags.OptionalString("space", "the space's `NAME`; its latest version is used", "the only space"),
 			flags.String("name", "the dataset's `NAME`"),
-			flags.StringWithDefault("split", loop.Evaluation.String(),
+			flags.StringWithDefault("split", sample.Evaluation.String(),
 				"the `SPLIT`: evaluation (to post outcomes for) or train"),
-			flags.StringWithDefault("origin", string(loop.Real), "`ORIGIN`: real or synthetic"),
+			flags.StringWithDefault("origin", string(evidence.Real), "`ORIGIN`: real or synthetic"),
 			flags.Bool("protected",
 				"store only the files, for the gate privacy: no names, no factors and no rows in SQL"),
 			flags.OptionalString("expires",
@@ -151,7 +153,7 @@ func importPathAsDataset(c *cli.Context, path string) error {
 		return err
 	}
 
-	if request.Split == loop.Evaluation.String() || request.Protected {
+	if request.Split == sample.Evaluation.String() || request.Protected {
 		if err := project.RecordImport(path, source.Paths); err != nil {
 			cmdutil.Notef(c, "Warning: to keep these files from a fleet, list them under ignore in hone.yaml: %v", err)
 		}
@@ -233,10 +235,10 @@ func memberWords(c *cli.Context) []string {
 
 // checkSplit validates --split and --origin. ParseDomain also accepts probe, which is not a split of a dataset.
 func checkSplit(split, origin string) error {
-	if domain, ok := loop.ParseDomain(split); !ok || domain == loop.Probe {
+	if domain, ok := sample.ParseDomain(split); !ok || domain == sample.Probe {
 		return usage.Errorf("--split is evaluation or train, not %q", split)
 	}
-	if origin != string(loop.Real) && origin != string(loop.Synthetic) {
+	if origin != string(evidence.Real) && origin != string(evidence.Synthetic) {
 		return usage.Errorf("--origin is real or synthetic, not %q", origin)
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/sample"
 	spaces "hone/loop/space"
 	"hone/runner/generation/request"
 	"hone/runner/userdata/photos"
@@ -105,7 +106,7 @@ func (m *makeRun) newRequest(c *cli.Context, space *loop.Space) (*request.Reques
 }
 
 // checkTilt checks that a search has a tilt, and that the wanted samples can be tilted.
-func checkTilt(c *cli.Context, options *request.Options, wanted []loop.Request) error {
+func checkTilt(c *cli.Context, options *request.Options, wanted []spaces.Request) error {
 	switch {
 	case options.Search > 0 && options.TiltBy == "":
 		return usage.Errorf("nothing steers --search; add --like or --tilt-by")
@@ -122,7 +123,7 @@ func checkTilt(c *cli.Context, options *request.Options, wanted []loop.Request) 
 		return usage.Errorf("--like and --tilt-by learn from earlier samples, so -n must be at least %d",
 			request.MinTilted)
 	}
-	isRange := func(p loop.Predicate) bool { return p.Run > 0 }
+	isRange := func(p spaces.Predicate) bool { return p.Run > 0 }
 	if slices.ContainsFunc(only.Slice, isRange) {
 		return usage.Errorf("with --like or --tilt-by, each condition of --where must name one level, not a range")
 	}
@@ -156,7 +157,7 @@ func (m *MakeResult) describeSearch() string {
 }
 
 // requestedSamples returns the samples requested by --where and -n, or by --scenarios.
-func requestedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error) {
+func requestedSamples(c *cli.Context, space *loop.Space) ([]spaces.Request, error) {
 	if path := c.String("scenarios"); path != "" {
 		if c.IsSet("where") || c.IsSet("samples") {
 			return nil, usage.Errorf("--scenarios sets the scenarios and their counts; omit --where and --samples")
@@ -165,11 +166,11 @@ func requestedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error)
 	}
 
 	count := c.Int64("samples")
-	if count < 1 || uint64(count) >= loop.MaxQuota {
+	if count < 1 || uint64(count) >= sample.MaxQuota {
 		return nil, cmdutil.Misusef(c, "needs -n, a number of samples from 1, or --scenarios")
 	}
 
-	wanted := loop.Request{Count: uint64(count)}
+	wanted := spaces.Request{Count: uint64(count)}
 	if where := c.String("where"); strings.TrimSpace(where) != "" {
 		names, err := spec.ParsePredicates(where)
 		if err != nil {
@@ -179,11 +180,11 @@ func requestedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error)
 			return nil, err
 		}
 	}
-	return []loop.Request{wanted}, nil
+	return []spaces.Request{wanted}, nil
 }
 
 // readWhere adds the conditions of --where to a request.
-func readWhere(space *loop.Space, names map[string]string, r *loop.Request) error {
+func readWhere(space *loop.Space, names map[string]string, r *spaces.Request) error {
 	levels := maps.Clone(names)
 	for f, factor := range space.Factors {
 		isNumber, err := spaces.AddExactValue(space, r, "--where."+factor.Name, f, names[factor.Name])
@@ -203,7 +204,7 @@ func readWhere(space *loop.Space, names map[string]string, r *loop.Request) erro
 }
 
 // readScenarios reads --scenarios, which is a document or a table with one row per scenario.
-func readScenarios(c *cli.Context, path string, space *loop.Space) ([]loop.Request, error) {
+func readScenarios(c *cli.Context, path string, space *loop.Space) ([]spaces.Request, error) {
 	head, err := peekHead(c, path)
 	if err != nil {
 		return nil, err
@@ -211,7 +212,7 @@ func readScenarios(c *cli.Context, path string, space *loop.Space) ([]loop.Reque
 	if !request.IsList(path, head) {
 		return scenarioTable(c, path, space)
 	}
-	return cmdutil.ParseFile(c, path, func(text []byte) ([]loop.Request, error) {
+	return cmdutil.ParseFile(c, path, func(text []byte) ([]spaces.Request, error) {
 		return spec.ParseScenarios(text, space)
 	})
 }
@@ -236,7 +237,7 @@ func peekHead(c *cli.Context, path string) ([]byte, error) {
 }
 
 // scenarioTable reads a table of partial scenarios.
-func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []loop.Request, err error) {
+func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []spaces.Request, err error) {
 	dir, err := os.MkdirTemp("", "hone-make-")
 	if err != nil {
 		return nil, err

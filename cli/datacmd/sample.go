@@ -14,7 +14,7 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 	"hone/spec/usage"
 )
 
@@ -33,7 +33,7 @@ func SampleCommand() *cli.Command {
 Example:
    hone sample why sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08`,
 				Action: cmdutil.OneArg("DIGEST", func(c *cli.Context, text string) error {
-					digest, err := loop.ParseDigest(text)
+					digest, err := sample.ParseDigest(text)
 					if err != nil {
 						return usage.Errorf("%v", err)
 					}

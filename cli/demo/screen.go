@@ -17,7 +17,7 @@ import (
 	"hone/examples/shapes"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // screen displays the demo's progress: bars on a terminal, plain lines otherwise. It writes to stderr if
@@ -160,7 +160,7 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 		[][]string{row})
 
 	boosts := lists.Filter(d.Components, func(c api.Component) bool {
-		return c.Domain == loop.Train.String() && c.Reason != nil
+		return c.Domain == sample.Train.String() && c.Reason != nil
 	})
 	for _, c := range lists.Head(boosts, topBoosts) {
 		cmdutil.Paragraph(&b, "   ", c.Reason.Sentence)

@@ -13,7 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // frame is the live view as lines, before they are cropped to the terminal. Each part begins with its header.
@@ -106,7 +106,7 @@ func (v *liveView) boostRows(c *api.Campaign) string {
 	}
 
 	boosts := lists.Filter(round.Decision.Components, func(boost api.Component) bool {
-		return boost.Domain == loop.Train.String() && boost.Reason != nil
+		return boost.Domain == sample.Train.String() && boost.Reason != nil
 	})
 	if len(boosts) == 0 {
 		return ""

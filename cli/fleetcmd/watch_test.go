@@ -12,7 +12,8 @@ import (
 	"unicode/utf8"
 
 	"hone/api"
-	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // sight is what a live view has seen twice, ten seconds apart.
@@ -35,7 +36,7 @@ func sight(t *testing.T) *liveView {
 	windowOf(v.workers, "gpu-1").record(at.Add(-10*time.Second), 400)
 	windowOf(v.workers, "gpu-1").record(at, 900)
 	boost := func(name string, share float64) api.Component {
-		return api.Component{Domain: loop.Train.String(), Name: name, Share: share, Reason: &loop.Reason{Sentence: "It fails more often: " + strings.Repeat("much ", 40)}}
+		return api.Component{Domain: sample.Train.String(), Name: name, Share: share, Reason: &space.Reason{Sentence: "It fails more often: " + strings.Repeat("much ", 40)}}
 	}
 	v.latest["loop"] = api.Round{Round: 3, Decision: &api.Decision{Components: []api.Component{
 		boost("light=low", .05), boost("glove=yes", .2), boost("light=mid", .01), boost("light=high", .02), {Domain: "train", Name: "everything", Share: .7}}}}

@@ -16,7 +16,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/lake"
-	"hone/loop"
+	"hone/loop/sample"
 	"hone/program"
 	"hone/runner/generation/embedded"
 	"hone/server"
@@ -295,7 +295,7 @@ func peerOptions(c *cli.Context) (server.PeerOptions, error) {
 		DeadAfter: c.Duration("dead-after"),
 	}
 	o.Clustered = c.IsSet("node") || len(o.Join) > 0 || o.Listen != ""
-	if !loop.ValidName(o.Node) {
+	if !sample.ValidName(o.Node) {
 		return o, usage.Errorf("--node: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'",
 			o.Node)
 	}

@@ -19,6 +19,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	"hone/program"
 	"hone/spec"
 	"hone/spec/usage"
@@ -211,7 +212,7 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 
 				if err == nil {
 					lists.SortBy(sample.Members, func(m loop.Member) string { return m.Ext })
-					sample.Digest, err = loop.SampleDigest(sample.Members)
+					sample.Digest, err = loopsample.SampleDigest(sample.Members)
 				}
 				if !yield(gatetrial.Example{Name: example.Name, Sample: sample}, err) {
 					return

@@ -20,6 +20,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/program"
 	"hone/program/placeholder"
 	"hone/runner/generation/embedded"
@@ -190,7 +191,7 @@ type builtInAdapter struct{ gpuworker.Generator }
 func (b builtInAdapter) Make(
 	ctx context.Context, request program.Unit, emit func(index uint64, members []loop.Member) error,
 ) error {
-	unit, err := loop.ParseUnit(request.ID)
+	unit, err := sample.ParseUnit(request.ID)
 	if err != nil {
 		return err
 	}

@@ -121,7 +121,7 @@ func writeCheck(w io.Writer, s *loop.Space, out *spacedraft.Review, drawn []loop
 // describeFactor describes a factor's kind and modifiers.
 func describeFactor(f *spacedraft.Factor) string {
 	text := string(f.Kind)
-	if f.Scale != "" && f.Scale != loop.Linear {
+	if f.Scale != "" && f.Scale != spaces.Linear {
 		text += ", " + string(f.Scale)
 	}
 

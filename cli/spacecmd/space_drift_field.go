@@ -21,6 +21,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // fieldDrift computes the drift of a local table of deployment ("field") data without posting it. It counts the table
@@ -84,7 +85,7 @@ func (r *observedRow) value(factor string) (string, bool) {
 		value = r.Level
 	}
 	text := fmt.Sprint(value)
-	return text, value != nil && text != loop.UnknownName
+	return text, value != nil && text != loopspace.UnknownName
 }
 
 // countValues adds count to each of the row's known values. It returns the row's combination of levels, as a key of
@@ -95,21 +96,21 @@ func (r *observedRow) countValues(space *loop.Space, count float64, values map[f
 	codes := make([]loop.Code, len(space.Factors))
 	for f := range space.Factors {
 		factor := &space.Factors[f]
-		code := loop.Unknown
+		code := loopspace.Unknown
 		if value, ok := r.value(factor.Name); ok {
 			values[fieldValue{f, value}] += count
 			if level := factor.Held(value); level >= 0 { // the level that matches the value
 				code = loop.Code(level)
-			} else if value == loop.AbsentName {
-				code = loop.Absent
+			} else if value == loopspace.AbsentName {
+				code = loopspace.Absent
 			}
 		}
 
 		// As the server does, infer that a factor whose condition fails is absent.
-		if when := factor.When; when != nil && code == loop.Unknown {
+		if when := factor.When; when != nil && code == loopspace.Unknown {
 			parent := codes[when.Factor]
-			if parent == loop.Absent || (parent.IsLevel() && !when.Contains(int(parent))) {
-				code = loop.Absent
+			if parent == loopspace.Absent || (parent.IsLevel() && !when.Contains(int(parent))) {
+				code = loopspace.Absent
 			}
 		}
 		codes[f] = code
@@ -141,7 +142,7 @@ type fieldValue struct {
 
 // countRows reads the rows into c.combinations, which pairs and slices use, and returns the number of observations of
 // each value of each factor.
-func (c *fieldCounts) countRows(rows *outcomes.OutcomeTable) ([]loop.Sighting, error) {
+func (c *fieldCounts) countRows(rows *outcomes.OutcomeTable) ([]loopspace.Sighting, error) {
 	space := c.space
 	valueCounts := map[fieldValue]float64{}
 	lines := bufio.NewReaderSize(rows.NDJSON, 1<<20)
@@ -192,11 +193,11 @@ func (c *fieldCounts) countRows(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 
 	c.addGroups(valueCounts)
 
-	sightings := make([]loop.Sighting, 0, len(valueCounts))
+	sightings := make([]loopspace.Sighting, 0, len(valueCounts))
 	for key, count := range valueCounts {
-		sightings = append(sightings, loop.Sighting{Factor: key.factor, Value: key.value, Things: count})
+		sightings = append(sightings, loopspace.Sighting{Factor: key.factor, Value: key.value, Things: count})
 	}
-	slices.SortFunc(sightings, func(a, b loop.Sighting) int {
+	slices.SortFunc(sightings, func(a, b loopspace.Sighting) int {
 		return cmp.Or(a.Factor-b.Factor, cmp.Compare(a.Value, b.Value))
 	})
 	return sightings, nil
@@ -236,13 +237,13 @@ func (c *fieldCounts) forEachCombination(visit func(codes []loop.Code, weight fl
 }
 
 // pairs counts the level combinations of each pair of factors.
-func (c *fieldCounts) pairs() (sightings []loop.PairSighting) {
+func (c *fieldCounts) pairs() (sightings []loopspace.PairSighting) {
 	type cell struct{ factors, levels [2]int }
 	weights := map[cell]float64{}
 	c.forEachCombination(func(codes []loop.Code, weight float64) {
 		// A factor takes part if its level is known, and if it has few enough levels to be tested in pairs.
 		isPaired := func(f int) bool {
-			return codes[f].IsLevel() && len(c.space.Factors[f].Levels) <= loop.PairedLevels
+			return codes[f].IsLevel() && len(c.space.Factors[f].Levels) <= loopspace.PairedLevels
 		}
 		for second := range codes {
 			for first := range second {
@@ -255,10 +256,10 @@ func (c *fieldCounts) pairs() (sightings []loop.PairSighting) {
 	})
 
 	for key, weight := range weights {
-		sightings = append(sightings, loop.PairSighting{Factors: key.factors, Levels: key.levels, Things: weight})
+		sightings = append(sightings, loopspace.PairSighting{Factors: key.factors, Levels: key.levels, Things: weight})
 	}
 
-	slices.SortFunc(sightings, func(a, b loop.PairSighting) int {
+	slices.SortFunc(sightings, func(a, b loopspace.PairSighting) int {
 		return cmp.Or(a.Factors[1]-b.Factors[1], a.Factors[0]-b.Factors[0],
 			a.Levels[0]-b.Levels[0], a.Levels[1]-b.Levels[1])
 	})
@@ -266,7 +267,7 @@ func (c *fieldCounts) pairs() (sightings []loop.PairSighting) {
 }
 
 // slices counts each multi-factor slice among the observations in which all its factors are known.
-func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSighting) {
+func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loopspace.SliceSighting) {
 	for _, slice := range wanted {
 		// knownLevel includes inside. PresenceAmong turns these counts into a frequency, Count out of Of.
 		var inside, knownLevel, unknownLevel, absent float64
@@ -285,7 +286,7 @@ func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSightin
 			}
 		})
 
-		sighting := loop.SliceSighting{Slice: slice, Seen: loop.PresenceAmong(inside, knownLevel, unknownLevel, absent)}
+		sighting := loopspace.SliceSighting{Slice: slice, Seen: loopspace.PresenceAmong(inside, knownLevel, unknownLevel, absent)}
 		if len(slice) > 1 && sighting.Seen.Of > 0 { // single levels are tested with their factor
 			sightings = append(sightings, sighting)
 		}
@@ -320,11 +321,11 @@ func (c *fieldCounts) presence(codes []loop.Code, slice loop.Slice) slicePresenc
 		when := c.space.Factors[p.Factor].When
 		found := levelUnknown
 		switch {
-		case codes[p.Factor] == loop.Absent:
+		case codes[p.Factor] == loopspace.Absent:
 			found = factorAbsent
-		case codes[p.Factor] != loop.Unknown: // the level is known
+		case codes[p.Factor] != loopspace.Unknown: // the level is known
 			continue
-		case when == nil || codes[when.Factor] == loop.Unknown:
+		case when == nil || codes[when.Factor] == loopspace.Unknown:
 			return unclassified
 		}
 

@@ -18,6 +18,7 @@ import (
 	"hone/dataio/tablefile"
 	"hone/internal/cleanup"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/spec/usage"
 )
 
@@ -95,7 +96,7 @@ func readDraft(c *cli.Context) (d *spacedraft.Draft, err error) {
 		Dependence:     c.Bool("dependence"),
 	}
 	d.Name = cmp.Or(d.Name, spacedraft.NameOf(d.From))
-	if !loop.ValidName(d.Name) {
+	if !sample.ValidName(d.Name) {
 		return nil, usage.Errorf("--name: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'",
 			d.Name)
 	}

@@ -20,6 +20,7 @@ import (
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	spaces "hone/loop/space"
 	"hone/media/camera"
 	"hone/program"
@@ -76,8 +77,8 @@ Examples:
 // sheet.
 func previewSpaceFile(c *cli.Context, path string) error {
 	count := c.Int("samples")
-	if count < 1 || count > loop.MaxUnit { // the samples are generated as one unit of work
-		return usage.Errorf("--samples %d: 1 to %d", count, loop.MaxUnit)
+	if count < 1 || count > loopsample.MaxUnit { // the samples are generated as one unit of work
+		return usage.Errorf("--samples %d: 1 to %d", count, loopsample.MaxUnit)
 	}
 
 	text, err := cmdutil.ReadDocument(c, path)
@@ -165,7 +166,7 @@ func makePreview(
 	work := gpuworker.Work{
 		Space: spaces.WithoutCamera(space),
 		Seed:  seed,
-		Unit:  loop.Unit{Campaign: "preview", Domain: loop.Evaluation, Round: 1, Count: len(scenarios)},
+		Unit:  loop.Unit{Campaign: "preview", Domain: loopsample.Evaluation, Round: 1, Count: len(scenarios)},
 	}
 
 	for i, scenario := range scenarios {
@@ -173,7 +174,7 @@ func makePreview(
 		work.Samples = append(work.Samples, gpuworker.Sample{
 			Name:     name,
 			Scenario: spaces.Within(work.Space, scenario),
-			Seed:     loop.SampleSeed(seed, name),
+			Seed:     loopsample.SampleSeed(seed, name),
 		})
 	}
 
@@ -214,7 +215,7 @@ const thumbnailSize = 384
 func contactOf(space *loop.Space, scenario loop.Scenario, members []loop.Member) report.Contact {
 	sample := report.NewContact(members, thumbnailSize)
 	for f := range space.Factors {
-		if scenario.Codes[f] != loop.Absent {
+		if scenario.Codes[f] != spaces.Absent {
 			sample.Facts = append(sample.Facts, report.Fact{
 				Name:  space.Factors[f].Name,
 				Value: scenarioText(space, scenario, f),
@@ -230,7 +231,7 @@ func contactOf(space *loop.Space, scenario loop.Scenario, members []loop.Member)
 	}
 
 	// Encode the sample only to validate it: a worker could not deliver one that fails.
-	if _, _, err := loop.AppendSample(nil, "preview", members); err != nil {
+	if _, _, err := loopsample.AppendSample(nil, "preview", members); err != nil {
 		sample.Problem = err.Error()
 	}
 	return sample

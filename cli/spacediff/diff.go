@@ -10,6 +10,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/spacechange"
 )
 
@@ -22,7 +23,7 @@ type Diff struct {
 	Removed []string `json:"removed"`
 	Added   []string `json:"added"`
 	// Settings are the other keys that differ, such as ranges.
-	Settings []loop.PolicyChange `json:"settings,omitempty"`
+	Settings []decide.PolicyChange `json:"settings,omitempty"`
 	// Slices are the risk, protected and boosted slices whose share differs in B. Compare leaves them and Campaigns
 	// empty.
 	Slices []sliceDiff `json:"slices"`

@@ -6,6 +6,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/spec"
 )
 
@@ -52,12 +53,12 @@ Campaigns that follow s@1: night`
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Risks, b.Version = []loop.Risk{{Slice: loop.Slice{{Factor: 0}}, Weight: 2}, {Slice: loop.Slice{{Factor: 1, Level: 1}}, Weight: 2}}, 3
+	a.Risks, b.Version = []space.Risk{{Slice: loop.Slice{{Factor: 0}}, Weight: 2}, {Slice: loop.Slice{{Factor: 1, Level: 1}}, Weight: 2}}, 3
 	if d, err = Compare(&a, &b); err != nil {
 		t.Fatal(err)
 	}
 	touched := NewTrackedSlices(&a, &b)
-	touched.addRound("night", &api.Decision{Components: []api.Component{{Slice: map[string]string{"light": "low"}, Reason: &loop.Reason{}}, {Slice: map[string]string{"ground": "plain"}}}})
+	touched.addRound("night", &api.Decision{Components: []api.Component{{Slice: map[string]string{"light": "low"}, Reason: &space.Reason{}}, {Slice: map[string]string{"ground": "plain"}}}})
 	if d.Slices, err = touched.Slices(); err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,8 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // maxInlineWidth is the width up to which levels and their shares are written as a mapping on one line.
@@ -18,13 +19,13 @@ type writer struct {
 	strings.Builder
 	*Draft // the input: the rows, the names of their files and columns, and the name of the space
 	// inferred has what the rows suggest: conditional factors, associations, and combinations that never occur.
-	inferred loop.Draft
+	inferred evidence.Draft
 	// names and levels hold the names for the document, by factor and level.
 	names  []string
 	levels [][]string
 	// dependences gives each factor's dependence on its parent, the one factor on whose level its shares depend. It is
 	// nil for an independent factor.
-	dependences []*loop.Dependence
+	dependences []*evidence.Dependence
 	// order lists the factors in the order in which they are written.
 	order []int
 }
@@ -129,7 +130,7 @@ func (w *writer) writeFactor(f int) {
 func (w *writer) writeLevelsAndShares(f int, shares []float64) {
 	factor := &w.Rows.Space.Factors[f]
 	dependence := w.dependences[f]
-	if factor.Kind == loop.Numeric {
+	if factor.Kind == space.Numeric {
 		edges := []string{humanize.Edge(factor.Levels[0].Low)}
 		for _, l := range factor.Levels {
 			edges = append(edges, humanize.Edge(l.High))
@@ -190,7 +191,7 @@ func (w *writer) writeGiven(f int) {
 		// Write a bare list of shares, or name the levels if they have names and the line stays short.
 		texts := shareTexts(shares)
 		text := "[" + humanize.List(texts) + "]"
-		if w.Rows.Space.Factors[f].Kind != loop.Numeric {
+		if w.Rows.Space.Factors[f].Kind != space.Numeric {
 			for l, name := range w.levels[f] {
 				texts[l] = humanize.YAMLText(name) + ": " + texts[l]
 			}
@@ -203,14 +204,14 @@ func (w *writer) writeGiven(f int) {
 }
 
 // formatLevelSet formats a set of levels as a YAML list.
-func (w *writer) formatLevelSet(s loop.LevelSet) string {
+func (w *writer) formatLevelSet(s space.LevelSet) string {
 	names := lists.Map(s.Levels, func(l int) string { return w.formatLevel(s.Factor, l) })
 	return "[" + humanize.List(names) + "]"
 }
 
 // formatLevel formats a level's name. Package spec names a bin by its edges.
 func (w *writer) formatLevel(f, l int) string {
-	if w.Rows.Space.Factors[f].Kind == loop.Numeric {
+	if w.Rows.Space.Factors[f].Kind == space.Numeric {
 		bin := w.Rows.Space.Factors[f].Levels[l]
 		return humanize.YAMLText("[" + humanize.Edge(bin.Low) + "," + humanize.Edge(bin.High) + ")")
 	}
@@ -239,7 +240,7 @@ func (w *writer) writeConstraints() {
 
 // writeAssociations lists, as comments, the correlated factors whose dependence the document does not declare.
 func (w *writer) writeAssociations() {
-	undeclared := lists.Filter(w.inferred.Associations, func(a loop.Association) bool {
+	undeclared := lists.Filter(w.inferred.Associations, func(a evidence.Association) bool {
 		return w.root(a.A) != w.root(a.B)
 	})
 	if len(undeclared) == 0 {

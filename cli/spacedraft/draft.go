@@ -9,6 +9,9 @@ import (
 	"hone/dataio/findings"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/spec"
 )
 
@@ -19,7 +22,7 @@ type Draft struct {
 	From, DeploymentFile string
 	// Rows are the evaluation rows. DeploymentRows are rows from deployment with the same coding, or nil if there is no
 	// such file.
-	Rows, DeploymentRows *loop.Rows
+	Rows, DeploymentRows *evidence.Rows
 	// Columns has the source column of each factor. LeftOut lists the columns that did not become factors.
 	Columns []string
 	LeftOut []findings.LeftOut
@@ -41,7 +44,7 @@ func Unsuitable(columnType string, f *loop.Factor) string {
 	if strings.HasPrefix(columnType, "TIMESTAMP") || columnType == "DATE" {
 		return "a timestamp is not a condition that can be varied"
 	}
-	if loop.Reserved(plainName(f.Name)) {
+	if evidence.Reserved(plainName(f.Name)) {
 		return "every table of outcomes has a column of that name; rename it if it is a condition"
 	}
 	return ""
@@ -52,7 +55,7 @@ func validateNames(factor string, level loop.Level) error {
 	level.Target = 1 // the only level has the whole share
 	s := loop.Space{
 		Name:    "probe",
-		Factors: []loop.Factor{{Name: factor, Kind: loop.Categorical, Levels: []loop.Level{level}}},
+		Factors: []loop.Factor{{Name: factor, Kind: space.Categorical, Levels: []loop.Level{level}}},
 	}
 	return s.Validate()
 }
@@ -62,7 +65,7 @@ func NameOf(path string) string {
 	base, _, _ := strings.Cut(filepath.Base(path), ".")
 	name := strings.Trim(hyphenateInvalid(base), "-_")
 	name = name[:min(len(name), 63)] // the longest valid name
-	if !loop.ValidName(name) {
+	if !sample.ValidName(name) {
 		return "space"
 	}
 	return name
@@ -141,7 +144,7 @@ func (d *Draft) Document() (string, error) {
 	// With Dependence, it is fitted to the deployment rows, or else to the evaluation rows, and also decides the order
 	// of the factors.
 	w.order = w.inferred.Order
-	w.dependences = make([]*loop.Dependence, len(d.Columns))
+	w.dependences = make([]*evidence.Dependence, len(d.Columns))
 	if d.Dependence {
 		w.dependences, w.order = cmp.Or(d.DeploymentRows, d.Rows).Tree(&w.inferred)
 	}
@@ -165,4 +168,4 @@ func hyphenateInvalid(text string) string {
 }
 
 // isNameRune reports whether r may follow the first letter of a name.
-func isNameRune(r rune) bool { return loop.ValidName("a" + string(r)) }
+func isNameRune(r rune) bool { return sample.ValidName("a" + string(r)) }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/spec"
 )
 
@@ -16,13 +18,13 @@ func TestDocumentIsASpace(t *testing.T) {
 	values := []string{"yes", "no", "null", "~", "1", "1.0", "-.5", "0x1F", "absent", "unknown", "a: b", "- c", "# d", "{e}", "[f", "'g", `"h`, "🦊", "ß ", "*i", "&j", "!k", "%l", "@m", "a,b", "tr\nue", "\x07", "x\u2028y", strings.Repeat("z", 200), "2026-01-01", "on"}
 	for seed := range uint64(80) {
 		rng := rand.New(rand.NewPCG(seed, 4))
-		d := Draft{Name: "drafted", From: "t\n.csv", Dependence: seed%2 == 0, Rows: &loop.Rows{Space: &loop.Space{Name: "rows"}, Error: make([]float64, 60+rng.IntN(200))}}
+		d := Draft{Name: "drafted", From: "t\n.csv", Dependence: seed%2 == 0, Rows: &evidence.Rows{Space: &loop.Space{Name: "rows"}, Error: make([]float64, 60+rng.IntN(200))}}
 		for range 1 + rng.IntN(8) {
 			d.Columns = append(d.Columns, names[rng.IntN(len(names))])
-			f := loop.Factor{Name: d.Columns[len(d.Columns)-1], Kind: loop.Categorical}
+			f := loop.Factor{Name: d.Columns[len(d.Columns)-1], Kind: space.Categorical}
 			levels := 2 + rng.IntN(6)
 			if rng.IntN(3) == 0 {
-				f.Kind, f.Scale = loop.Numeric, loop.Linear
+				f.Kind, f.Scale = space.Numeric, space.Linear
 				edge, scale := rng.NormFloat64(), []float64{1e-9, 1, 1e12, 1e300}[rng.IntN(4)]
 				for range levels {
 					next := edge + .1 + rng.Float64()
@@ -38,7 +40,7 @@ func TestDocumentIsASpace(t *testing.T) {
 			codes := make([]loop.Code, len(d.Rows.Error))
 			for row := range codes {
 				if codes[row] = loop.Code(rng.IntN(levels)); rng.IntN(5) == 0 {
-					codes[row] = loop.Unknown
+					codes[row] = space.Unknown
 				}
 				if other := len(d.Rows.Codes) - 1; other >= 0 && rng.IntN(2) == 0 { // what depends on a neighbour
 					codes[row] = d.Rows.Codes[other][row] % loop.Code(levels)

@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // defaultSampleSeconds is the assumed time per sample for a generator without measurements.
@@ -169,7 +170,7 @@ func median(seconds []float64) (float64, bool) {
 // uniqueName derives a valid name from text that is not yet in used, and adds it.
 func uniqueName(text string, used map[string]bool) string {
 	name := hyphenateInvalid(text)
-	if !loop.ValidName(name) { // it is empty, too long, or starts with an invalid character
+	if !sample.ValidName(name) { // it is empty, too long, or starts with an invalid character
 		name = "p" + name[:min(len(name), 50)]
 	}
 

@@ -7,6 +7,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Review summarises the space that a user's document defines.
@@ -33,11 +34,11 @@ type Acceptance struct {
 
 // Factor is a factor with its shares in deployment, after applying the constraints.
 type Factor struct {
-	Name   string     `json:"name"`
-	Kind   loop.Kind  `json:"kind"`
-	Scale  loop.Scale `json:"scale,omitempty"`
-	Pin    string     `json:"pin,omitempty"`    // the level at which all generated samples fix the factor
-	Sticky int        `json:"sticky,omitempty"` // the number of consecutive samples that share one value
+	Name   string      `json:"name"`
+	Kind   space.Kind  `json:"kind"`
+	Scale  space.Scale `json:"scale,omitempty"`
+	Pin    string      `json:"pin,omitempty"`    // the level at which all generated samples fix the factor
+	Sticky int         `json:"sticky,omitempty"` // the number of consecutive samples that share one value
 	// Given is the factor on which the shares are conditional, or "the class".
 	Given  string  `json:"given,omitempty"`
 	Levels []Level `json:"levels"`
@@ -53,7 +54,7 @@ type Level struct {
 
 // ReviewSpace reviews a space from its census: the number of scenarios, and the shares of the levels once the
 // constraints apply. The warnings point out probable mistakes.
-func ReviewSpace(s *loop.Space, census *loop.Census) Review {
+func ReviewSpace(s *loop.Space, census *space.Census) Review {
 	out := Review{
 		Name:        s.Name,
 		Constraints: len(s.Constraints),
@@ -77,7 +78,7 @@ func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 		// Shares depend on another factor, or on the hidden class of a mixture target.
 		if given := declared.Given; given != nil {
 			factor.Given = "the class"
-			if given.Factor != loop.Hidden {
+			if given.Factor != space.Hidden {
 				factor.Given = s.Factors[given.Factor].Name
 			}
 		}

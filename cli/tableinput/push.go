@@ -22,6 +22,7 @@ import (
 	"hone/dataio/tracker"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/program/child"
 )
 
@@ -167,7 +168,7 @@ func PrintFieldNotes(w io.Writer, table *tablefile.TableFile, fields []tablefile
 
 // taskMetrics returns the metrics that a task's rows may have. If the task is ambiguous it returns all metrics,
 // and the server reports the error.
-func taskMetrics(space *loop.Space, name string) []loop.Metric {
+func taskMetrics(space *loop.Space, name string) []space.Metric {
 	if name == "" && len(space.Tasks) == 1 {
 		name = space.Tasks[0].Name
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file turns statistics into a status for each worker and generator. A chart is one worker's CUSUM (cumulative
@@ -60,7 +60,7 @@ type Options struct {
 type Class struct {
 	Campaign  string
 	Round     int
-	Domain    loop.Domain
+	Domain    sample.Domain
 	Component int
 	Retry     bool
 	// Sticky encodes the levels of the sticky factors, which many consecutive samples share.

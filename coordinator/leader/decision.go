@@ -6,6 +6,8 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 )
 
 // Decision holds the inputs of a round that is being decided, and the command that opens it.
@@ -13,9 +15,9 @@ type Decision struct {
 	// Query selects the evidence; there is none to read if it names neither models nor a gate's score.
 	Query loop.EvidenceQuery
 	// Budget limits the round's quotas.
-	Budget loop.Budget
+	Budget space.Budget
 	Space  *loop.Space
-	Arms   loop.Arms
+	Arms   decide.Arms
 	// FollowsObservations is set if the caller must add the recent observations to the budget.
 	FollowsObservations bool
 	// Photographs is set if the campaign follows photographs. The caller compares the samples with them, and completes
@@ -72,7 +74,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 }
 
 // SetArms sets the policies that decide, and the query for the evidence that they need.
-func (d *Decision) SetArms(s *state.State, campaign *state.Campaign, arms loop.Arms, models *Models) {
+func (d *Decision) SetArms(s *state.State, campaign *state.Campaign, arms decide.Arms, models *Models) {
 	atLeast := d.Query.AtLeast
 	d.Arms = arms
 	d.Query = EvidenceQuery(s, campaign, CoveringPolicy(arms.Stable, arms.Canary), models)

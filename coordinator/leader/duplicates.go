@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/quality/fingerprint"
 )
 
@@ -31,7 +32,7 @@ type DedupPass struct {
 // split identifies the samples of one domain in one round.
 type split struct {
 	round  int
-	domain loop.Domain
+	domain sample.Domain
 }
 
 // passOf returns a campaign's next pass: the one that a previous leader recorded in part, or else a new one.
@@ -73,7 +74,7 @@ type Deduplicator struct {
 	BatchSize int
 
 	// A match knows a sample by a 64-bit ID. groups lists the distinct sample names with Index set to 0, and positions is
-	// its inverse. An ID is position*loop.MaxQuota + Name.Index.
+	// its inverse. An ID is position*sample.MaxQuota + Name.Index.
 	groups    []loop.Name
 	positions map[loop.Name]uint64
 	// lastRevoke starts as the pass's, and then follows the withdrawals that the pass itself makes.
@@ -306,11 +307,11 @@ func (d *Deduplicator) id(name loop.Name) uint64 {
 		d.groups = append(d.groups, group)
 		d.positions[group] = position
 	}
-	return position*loop.MaxQuota + name.Index
+	return position*sample.MaxQuota + name.Index
 }
 
 func (d *Deduplicator) name(id uint64) loop.Name {
-	name := d.groups[id/loop.MaxQuota]
-	name.Index = id % loop.MaxQuota
+	name := d.groups[id/sample.MaxQuota]
+	name.Index = id % sample.MaxQuota
 	return name
 }

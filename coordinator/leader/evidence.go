@@ -10,7 +10,7 @@ import (
 )
 
 // ArmsOf returns the policies for a campaign's next round: the stable one and the canary, if any.
-func ArmsOf(s *state.State, campaign *state.Campaign) (arms loop.Arms) {
+func ArmsOf(s *state.State, campaign *state.Campaign) (arms decide.Arms) {
 	name := campaign.Campaign.Policy
 	if v, ok := s.Policy(name, campaign.PolicyVersion); ok {
 		arms.Stable = v.Policy
@@ -23,7 +23,7 @@ func ArmsOf(s *state.State, campaign *state.Campaign) (arms loop.Arms) {
 }
 
 // CoveringPolicy returns a policy whose evidence covers the needs of both p and other, which may be nil.
-func CoveringPolicy(p, other *loop.Policy) *loop.Policy {
+func CoveringPolicy(p, other *decide.Policy) *decide.Policy {
 	if other == nil {
 		return p
 	}
@@ -45,7 +45,7 @@ func CoveringPolicy(p, other *loop.Policy) *loop.Policy {
 // EvidenceQuery builds the query for a decision's inputs: the outcomes of the newest sealed versions that count for
 // the campaign, and the cost of its latest rounds. The policy's window limits both. The versions are those of the
 // models that the campaign learns from; one is sealed once all of its outcomes are posted.
-func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy, models *Models) loop.EvidenceQuery {
+func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *decide.Policy, models *Models) loop.EvidenceQuery {
 	c := campaign.Campaign
 	if len(c.LearnFrom) == 0 && c.TiltBy == "" {
 		return loop.EvidenceQuery{Space: c.Space} // the campaign uses no evidence

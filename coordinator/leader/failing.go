@@ -167,7 +167,7 @@ func (l *Leader) streakPauseReason(s *state.State, info *campaignInfo, now time.
 
 // maxPoisonTail is the number of remaining samples that may all be poison samples, which no worker can generate. With
 // so few left, a failure streak does not show that the generator is broken.
-const maxPoisonTail = loop.MaxUnit / 8
+const maxPoisonTail = sample.MaxUnit / 8
 
 // newWorkerIsTrying reports whether a worker that has not failed a unit of the campaign is making one.
 func (l *Leader) newWorkerIsTrying(campaign string, streak *failureStreak) bool {

@@ -11,6 +11,7 @@ import (
 	"hone/internal/fault"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Unfinished charges for a unit that a worker returns half done, unless the worker's own meter counts it.
@@ -79,7 +80,7 @@ func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, proble
 	if !ok {
 		return nil
 	}
-	sampler, err := loop.NewSampler(&definition.Space, &definition.Round)
+	sampler, err := space.NewSampler(&definition.Space, &definition.Round)
 	if err != nil {
 		return nil
 	}

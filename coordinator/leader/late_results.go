@@ -11,6 +11,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 )
 
 // Late results are a model's outcomes that were posted after its version was sealed, or those of a version
@@ -65,7 +66,7 @@ func (r placedResults) setName() string { return humanize.Unversioned(r.EvalSet)
 
 // lateEvidence returns the late results that count for an entry of learn_from, and whose age is within the window.
 func (m *Models) lateEvidence(
-	s *state.State, source *loop.LearnFrom, entry int, policy *loop.Policy,
+	s *state.State, source *loop.LearnFrom, entry int, policy *decide.Policy,
 ) (late []loop.EvidenceModel) {
 	if len(m.Results[source.ModelLine]) == 0 {
 		return nil

@@ -104,7 +104,7 @@ func FollowedVersions(s *state.State, campaign *state.Campaign, dataset string) 
 }
 
 // latestPhotographs returns the newest version of a dataset that had arrived when a budget was made, or 0.
-func latestPhotographs(b *loop.Budget, dataset string) int {
+func latestPhotographs(b *space.Budget, dataset string) int {
 	if b == nil {
 		return 0
 	}
@@ -170,7 +170,7 @@ func AwaitedPhotographs(s *state.State, campaign *state.Campaign, round *state.R
 }
 
 // hasNewPhotographs reports whether photographs have arrived since a budget was made.
-func hasNewPhotographs(s *state.State, campaign *state.Campaign, b *loop.Budget) bool {
+func hasNewPhotographs(s *state.State, campaign *state.Campaign, b *space.Budget) bool {
 	return slices.ContainsFunc(PhotographSources(s, campaign, nil), func(p PhotographSource) bool {
 		return !p.IsPinned && p.Latest > latestPhotographs(b, p.Dataset)
 	})

@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -51,7 +52,7 @@ func PlannerOf(s *state.State, campaign *state.Campaign, now time.Time) Planner 
 		rules:     s.Rules(c.Name),
 		day:       Day(now),
 		lastRound: campaign.Round,
-		decided:   campaign.Domains[loop.Train].Quota,
+		decided:   campaign.Domains[sample.Train].Quota,
 		recent:    map[int]*loop.DecidedRound{},
 	}
 
@@ -72,22 +73,22 @@ func PlannerOf(s *state.State, campaign *state.Campaign, now time.Time) Planner 
 }
 
 // After returns the planner for the rounds after one that was decided with the given budget.
-func (p Planner) After(round *loop.Round, budget loop.Budget) Planner {
+func (p Planner) After(round *loop.Round, budget space.Budget) Planner {
 	recent := map[int]*loop.DecidedRound{round.Number: {Round: *round, Budget: &budget}}
 	maps.Copy(recent, p.recent)
 
 	p.recent = recent
 	p.lastRound = round.Number
-	p.decided += round.Quota(loop.Train)
+	p.decided += round.Quota(sample.Train)
 	return p
 }
 
 // Next returns the next round's budget: the remaining samples, spread over the remaining rounds. Beyond the last round
 // it assumes that the campaign is extended by rounds of that round's size.
-func (p Planner) Next() loop.Budget {
+func (p Planner) Next() space.Budget {
 	c := p.campaign
 	number := p.lastRound + 1
-	b := loop.Budget{
+	b := space.Budget{
 		Campaign:       c.Name,
 		Number:         number,
 		Evaluation:     c.Evaluation,
@@ -155,9 +156,9 @@ func (p Planner) deficits(levels int) []float64 {
 	first := max(p.campaign.DatasetStart(p.lastRound+1), p.otherLevelsUntil+1)
 	for number := p.lastRound; number >= first; number-- {
 		decided := p.recent[number]
-		samples := decided.Round.Quota(loop.Train)
+		samples := decided.Round.Quota(sample.Train)
 		for _, part := range decided.Round.Components {
-			if part.Domain == loop.Train && part.By != nil {
+			if part.Domain == sample.Train && part.By != nil {
 				deficits[part.By.Level] += space.DueSamples(&part, samples) - float64(part.Quota)
 			}
 		}

@@ -12,6 +12,8 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 	"hone/spec"
 	"hone/tests/long"
 )
@@ -48,13 +50,13 @@ func spaceOfDocuments(t *testing.T, n int, rest string) *loop.Space {
 // drawnSlots returns the assets of a campaign's training set. Each round is read from its encoding, as after a failover.
 func drawnSlots(t *testing.T, s *loop.Space, c loop.Campaign) (slots []int) {
 	t.Helper()
-	policy := loop.DefaultPolicy()
+	policy := decide.DefaultPolicy()
 	policy.Name = "p"
 	planner := NewPlanner(&c, s, time.Now())
 	var previous *loop.Round
 	for range c.Rounds {
 		budget := planner.Next()
-		round, err := loop.Decide(s, &policy, previous, nil, budget, 1)
+		round, err := decide.Decide(s, &policy, previous, nil, budget, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +64,7 @@ func drawnSlots(t *testing.T, s *loop.Space, c loop.Campaign) (slots []int) {
 		if err := json.Unmarshal(round.Canonical(), previous); err != nil {
 			t.Fatal(err)
 		}
-		sampler, err := loop.NewSampler(s, previous)
+		sampler, err := space.NewSampler(s, previous)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,7 +131,7 @@ func TestAssetOrderVectorsC37(t *testing.T) {
 
 func TestABegunCampaignKeepsItsIndependentAssetsC25(t *testing.T) {
 	planner := NewPlanner(&loop.Campaign{Samples: 8, Rounds: 2}, spaceOfDocuments(t, 4, ""), time.Now())
-	if planner.After(&loop.Round{Number: 1}, loop.Budget{}).Next().EvenAssets {
+	if planner.After(&loop.Round{Number: 1}, space.Budget{}).Next().EvenAssets {
 		t.Error("the second round changes the rule")
 	}
 }

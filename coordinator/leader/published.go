@@ -5,6 +5,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file defines the stages at the end of a round. A round is terminal if it has no open index, settled if it lacks
@@ -16,24 +17,24 @@ import (
 // Dataset is a dataset that gets a new version from each round of a campaign.
 type Dataset struct {
 	Name   string
-	Domain loop.Domain
+	Domain sample.Domain
 }
 
 // DatasetsOf returns a campaign's training and evaluation datasets.
 func DatasetsOf(campaign string) []Dataset {
-	return []Dataset{{campaign, loop.Train}, {loop.EvaluationSet(campaign), loop.Evaluation}}
+	return []Dataset{{campaign, sample.Train}, {loop.EvaluationSet(campaign), sample.Evaluation}}
 }
 
 // Unpublished returns the domains for which a round has yet to publish a dataset version. It does not check that the
 // round is finished, so an empty result does not imply [Published]. Empty datasets are not published. The training set
 // includes earlier rounds' samples, but a closed campaign publishes no version for those alone.
-func Unpublished(s *state.State, campaign string, round *state.Round) (unpublished []loop.Domain) {
+func Unpublished(s *state.State, campaign string, round *state.Round) (unpublished []sample.Domain) {
 	steered, _ := s.Steered(campaign)
 	if steered.To == state.Closed && steered.Withheld {
 		return nil
 	}
 
-	hasSamples := map[loop.Domain]bool{}
+	hasSamples := map[sample.Domain]bool{}
 	for _, p := range round.Components {
 		hasSamples[p.Domain] = hasSamples[p.Domain] || p.Committed > 0
 	}
@@ -42,14 +43,14 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 		// The latest training version (0) carries over, unless this round's training set starts anew after it.
 		earlier, _ := s.Dataset(campaign, 0)
 		if earlier.Samples > 0 && earlier.LastRound() >= s.DatasetStart(campaign, round.Decided.Round.Number) {
-			hasSamples[loop.Train] = true
+			hasSamples[sample.Train] = true
 		}
 
 		if s.Version() < state.Halting {
 			// Clients from before that encoding version wait for a dataset version from every round, and take an empty
 			// one to mean that there are no samples.
-			hasSamples[loop.Train] = true
-			hasSamples[loop.Evaluation] = true
+			hasSamples[sample.Train] = true
+			hasSamples[sample.Evaluation] = true
 		}
 	}
 
@@ -103,7 +104,7 @@ func EndedEmpty(s *state.State, campaign string, round *state.Round) bool {
 // not wait for a model.
 func awaitsModel(s *state.State, campaign string, round *state.Round) bool {
 	set := campaign
-	if round.Decided.Round.Quota(loop.Train) == 0 {
+	if round.Decided.Round.Quota(sample.Train) == 0 {
 		set = loop.EvaluationSet(campaign)
 	}
 	return hasVersion(s, set, round)

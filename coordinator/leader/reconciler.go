@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"hone/coordinator/state"
-	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // Reconciler decides the successive steps of one campaign. [Reconciler.Next] uses the Leader, so calls must be
@@ -70,7 +71,7 @@ type Step struct {
 	Campaign state.Campaign
 	// Round is the campaign's latest; nil before the first.
 	Round  *state.Round
-	Domain loop.Domain
+	Domain sample.Domain
 	// Revises is the version to publish again with replacements; 0 for none.
 	Revises   int
 	GiveUp    *state.GiveUp
@@ -85,7 +86,7 @@ type Proposal struct {
 	Serial         int
 	Author, Reason string
 	// Pins and Bans are a user's overrides for this round only.
-	Pins, Bans []loop.Override
+	Pins, Bans []space.Override
 }
 
 // Next returns the campaign's next step. The caller passes nil for models, unless the last step was FindModels: looking

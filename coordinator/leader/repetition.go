@@ -8,6 +8,8 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -36,7 +38,7 @@ func RepetitionOf(s *state.State, dataset state.DatasetName) (rounds Repetition)
 }
 
 // Decide returns the first round of the campaign. It is as deterministic as any decision (I4).
-func (rounds Repetition) Decide(s *loop.Space, p *loop.Policy, b loop.Budget, c *loop.Campaign) (loop.Round, error) {
+func (rounds Repetition) Decide(s *loop.Space, p *decide.Policy, b space.Budget, c *loop.Campaign) (loop.Round, error) {
 	components := rounds.components()
 	switch {
 	case len(components) == 0:
@@ -60,7 +62,7 @@ func (rounds Repetition) Decide(s *loop.Space, p *loop.Policy, b loop.Budget, c 
 		Block:         space.BlockSize(s, &b),
 		Components:    components,
 		Step:          1,
-		Memory:        loop.Memory{Tilted: last.Tilt != nil},
+		Memory:        space.Memory{Tilted: last.Tilt != nil},
 		Notes:         []string{fmt.Sprintf("The round repeats the distribution of %s@%d.", last.Campaign, last.Number)},
 	}
 	for _, round := range rounds {
@@ -86,16 +88,16 @@ func (rounds Repetition) Decide(s *loop.Space, p *loop.Policy, b loop.Budget, c 
 }
 
 // components merges the training components of all rounds, with their shares of the whole dataset.
-func (rounds Repetition) components() (merged []loop.Component) {
+func (rounds Repetition) components() (merged []space.Component) {
 	var samples []float64
 	positions := map[string]int{}
 	for _, round := range rounds {
-		size := round.Quota(loop.Train)
+		size := round.Quota(sample.Train)
 		for _, c := range round.Components {
-			if c.Domain != loop.Train {
+			if c.Domain != sample.Train {
 				continue
 			}
-			part := loop.Component{Domain: c.Domain, Number: len(merged), Over: c.Over, Slice: c.Slice, By: c.By}
+			part := space.Component{Domain: c.Domain, Number: len(merged), Over: c.Over, Slice: c.Slice, By: c.By}
 			if c.Replay { // any other Cover has one sample of each slice, and joins the base
 				part.Replay = true
 				part.Cover = c.Cover
@@ -119,7 +121,7 @@ func (rounds Repetition) components() (merged []loop.Component) {
 }
 
 // quotaLevel returns a component's level of quota_by, or -1.
-func quotaLevel(c *loop.Component) int {
+func quotaLevel(c *space.Component) int {
 	if c.By == nil {
 		return -1
 	}
@@ -127,7 +129,7 @@ func quotaLevel(c *loop.Component) int {
 }
 
 // assignQuotas rounds a running total level by level, so that the count of each level of quota_by is exact too (C6).
-func assignQuotas(components []loop.Component, samples uint64) {
+func assignQuotas(components []space.Component, samples uint64) {
 	order := lists.Indices(len(components))
 	lists.SortBy(order, func(i int) int { return quotaLevel(&components[i]) })
 
@@ -141,7 +143,7 @@ func assignQuotas(components []loop.Component, samples uint64) {
 
 // restartedTilt returns a copy of a tilt, which may be nil. If it adapts to other scores, its steps are large again,
 // and it draws every level: one without samples would get no scores, and could never return.
-func restartedTilt(tilt *loop.Tilt, wholeBins, adapts bool) *loop.Tilt {
+func restartedTilt(tilt *space.Tilt, wholeBins, adapts bool) *space.Tilt {
 	if tilt == nil {
 		return nil
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/spec"
 )
@@ -14,18 +16,18 @@ func TestARepetitionKeepsABoostThatHasEnded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	round := func(components ...loop.Component) *loop.Round {
+	round := func(components ...space.Component) *loop.Round {
 		return &loop.Round{Base: space.TargetMarginals(&s), Target: space.TargetMarginals(&s), Components: components}
 	}
 	night := loop.Slice{{Factor: 0, Level: 1}}
 	rounds := Repetition{
-		round(loop.Component{Over: loop.OverBase, Share: space.Whole / 2, Quota: 50},
-			loop.Component{Over: loop.OverBase, Share: space.Whole / 2, Quota: 50, Slice: night}),
-		round(loop.Component{Over: loop.OverBase, Share: space.Whole, Quota: 400},
-			loop.Component{Over: loop.OverTarget, Share: space.Whole, Quota: 70, Domain: loop.Evaluation}),
+		round(space.Component{Over: space.OverBase, Share: space.Whole / 2, Quota: 50},
+			space.Component{Over: space.OverBase, Share: space.Whole / 2, Quota: 50, Slice: night}),
+		round(space.Component{Over: space.OverBase, Share: space.Whole, Quota: 400},
+			space.Component{Over: space.OverTarget, Share: space.Whole, Quota: 70, Domain: sample.Evaluation}),
 	}
 
-	r, err := rounds.Decide(&s, &loop.Policy{}, loop.Budget{Campaign: "more", Number: 1, Train: 1_000_001}, &loop.Campaign{})
+	r, err := rounds.Decide(&s, &decide.Policy{}, space.Budget{Campaign: "more", Number: 1, Train: 1_000_001}, &loop.Campaign{})
 
 	quotas := map[string]uint64{}
 	for _, c := range r.Components {
@@ -38,7 +40,7 @@ func TestARepetitionKeepsABoostThatHasEnded(t *testing.T) {
 }
 
 func TestOnlyARepetitionThatAdaptsDrawsEmptiedLevelsAgain(t *testing.T) {
-	learned := &loop.Tilt{Steps: 7, Factors: []loop.TiltedFactor{{Odds: [][]float64{{2, 0.0001}}}}}
+	learned := &space.Tilt{Steps: 7, Factors: []space.TiltedFactor{{Odds: [][]float64{{2, 0.0001}}}}}
 
 	adapting := restartedTilt(learned, false /* wholeBins */, true /* adapts */)
 	kept := restartedTilt(learned, false /* wholeBins */, false /* adapts */)

@@ -3,6 +3,7 @@ package leader
 import (
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -64,19 +65,19 @@ func retiredIndices(round *loop.Round, t *space.Translation) (map[int]state.Indi
 	if t.From.SameButDependence(t.To) {
 		return byComponent, nil
 	}
-	sampler, err := loop.NewSampler(t.From, round)
+	sampler, err := space.NewSampler(t.From, round)
 	if err != nil {
 		return nil, err
 	}
 
 	for _, c := range round.Components {
-		if c.Domain != loop.Train {
+		if c.Domain != sample.Train {
 			continue
 		}
 
 		var retired []uint64
 		for index := range c.Quota {
-			scenario, err := sampler.Scenario(loop.Train, c.Number, index)
+			scenario, err := sampler.Scenario(sample.Train, c.Number, index)
 			if err != nil {
 				return nil, err
 			}

@@ -11,6 +11,9 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // This file has the leader's part in human review (C32). A slice is a region of the space, and a round boosts it by
@@ -50,7 +53,7 @@ type NewSlice struct {
 func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
 	name := campaign.Campaign.Name
 	required, exempt := signOffOf(s, campaign)
-	size := cmp.Or(required.Samples, loop.DefaultSignOff().Samples) // samples are queued even without a sign-off
+	size := cmp.Or(required.Samples, decide.DefaultSignOff().Samples) // samples are queued even without a sign-off
 	verdicts := firstVerdicts(s.Reviews(name))
 	seen := map[string]bool{}
 	for _, round := range s.RoundsIn(name, campaign.SpaceVersion) {
@@ -97,14 +100,14 @@ func TiltedSamples(s *state.State, campaign *state.Campaign) (all []loop.Name) {
 	tilted := slices.DeleteFunc(s.Rounds(name), func(r state.Round) bool { return !r.Decided.Round.Tilted() })
 	for _, round := range tilted[max(0, len(tilted)-reviewedTilts):] {
 		r := &round.Decided.Round
-		var components []*loop.Component
+		var components []*space.Component
 		for i := range r.Components {
-			if c := &r.Components[i]; c.Domain == loop.Train && r.TiltOf(c) != nil {
+			if c := &r.Components[i]; c.Domain == sample.Train && r.TiltOf(c) != nil {
 				components = append(components, c)
 			}
 		}
 		queue := NewSlice{Round: r.Number}
-		queue.fillQueue(s, name, components, loop.DefaultSignOff().Samples, verdicts)
+		queue.fillQueue(s, name, components, decide.DefaultSignOff().Samples, verdicts)
 		all = append(all, queue.Unreviewed...)
 	}
 
@@ -118,17 +121,17 @@ const maxAbandoned = 1 << 14
 // first indices of the slice's components in turn. That is a stratified sample: there is a component per level of the
 // factor named by quota_by, and every prefix of a component is balanced in each factor.
 func (n *NewSlice) fillQueue(
-	s *state.State, campaign string, components []*loop.Component, size int, verdicts map[loop.Name]*state.Review,
+	s *state.State, campaign string, components []*space.Component, size int, verdicts map[loop.Name]*state.Review,
 ) {
 	skipped := 0
 	for index := uint64(0); len(components) > 0; index++ {
-		components = slices.DeleteFunc(components, func(c *loop.Component) bool { return index >= c.Quota })
+		components = slices.DeleteFunc(components, func(c *space.Component) bool { return index >= c.Quota })
 		for _, c := range components {
 			if n.Reviewed+len(n.Unreviewed) == size || skipped == maxAbandoned {
 				return
 			}
 
-			name := loop.Name{Domain: loop.Train, Round: n.Round, Component: c.Number, Index: index}
+			name := loop.Name{Domain: sample.Train, Round: n.Round, Component: c.Number, Index: index}
 			review := verdicts[name]
 			switch {
 			case review != nil:
@@ -161,11 +164,11 @@ func firstVerdicts(reviews []state.Review) map[loop.Name]*state.Review {
 }
 
 // bySlice groups a round's training components that have a slice.
-func bySlice(r *loop.Round) (groups [][]*loop.Component) {
+func bySlice(r *loop.Round) (groups [][]*space.Component) {
 	groupOf := map[string]int{}
 	for i := range r.Components {
 		c := &r.Components[i]
-		if c.Domain != loop.Train || len(c.Slice) == 0 {
+		if c.Domain != sample.Train || len(c.Slice) == 0 {
 			continue
 		}
 		key := fmt.Sprint(c.Slice)
@@ -179,7 +182,7 @@ func bySlice(r *loop.Round) (groups [][]*loop.Component) {
 }
 
 // signOffOf returns the sign-off that a campaign's policy requires, and the pinned and protected slices.
-func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff, exempt []loop.Slice) {
+func signOffOf(s *state.State, campaign *state.Campaign) (required decide.SignOff, exempt []loop.Slice) {
 	if campaign.PolicyVersion == 0 {
 		return required, nil
 	}
@@ -193,7 +196,7 @@ func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff,
 	}
 
 	today := Day(time.UnixMicro(s.Time()))
-	for _, policy := range []*loop.Policy{arms.Stable, arms.Canary} {
+	for _, policy := range []*decide.Policy{arms.Stable, arms.Canary} {
 		if policy != nil {
 			exempt = append(exempt, activeSlices(space.Space, policy.Pins, today)...)
 		}
@@ -202,7 +205,7 @@ func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff,
 }
 
 // activeSlices resolves the pins or bans that have not expired. It skips invalid ones, which the decision reports.
-func activeSlices(space *loop.Space, overrides []loop.Override, day int) (all []loop.Slice) {
+func activeSlices(space *loop.Space, overrides []space.Override, day int) (all []loop.Slice) {
 	for _, o := range overrides {
 		if slice, err := o.Resolve(space, ""); err == nil && !o.Expired(day) {
 			all = append(all, slice)
@@ -246,16 +249,16 @@ func AwaitedSignOff(s *state.State, campaign *state.Campaign) string {
 const failedSignOff = "failed sign-off"
 
 // IsSignOffBan reports whether a ban is the result of a failed sign-off, rather than a user's.
-func IsSignOffBan(ban loop.Override) bool {
+func IsSignOffBan(ban space.Override) bool {
 	return ban.Author == state.SystemAuthor && strings.HasPrefix(ban.Reason, failedSignOff)
 }
 
 // Override sets the round's own pins and bans: a user's, and a ban for each slice that failed its sign-off and that
 // contains none of the pins. The round's budget records them, so a replay needs no verdicts (I4).
-func (d *Decision) Override(pins, bans []loop.Override) {
+func (d *Decision) Override(pins, bans []space.Override) {
 	d.Budget.Pins = pins
 	// Sign-off bans come from an earlier proposal, and are derived anew below.
-	d.Budget.Bans = lists.Filter(bans, func(ban loop.Override) bool { return !IsSignOffBan(ban) })
+	d.Budget.Bans = lists.Filter(bans, func(ban space.Override) bool { return !IsSignOffBan(ban) })
 
 	banned := activeSlices(d.Space, d.Budget.Bans, d.Budget.Day)
 	exempt := activeSlices(d.Space, pins, d.Budget.Day)
@@ -266,7 +269,7 @@ func (d *Decision) Override(pins, bans []loop.Override) {
 			continue
 		}
 		banned = append(banned, n.Slice)
-		d.Budget.Bans = append(d.Budget.Bans, loop.Override{
+		d.Budget.Bans = append(d.Budget.Bans, space.Override{
 			Slice:  d.Space.Names(n.Slice),
 			Author: state.SystemAuthor,
 			Reason: fmt.Sprintf("%s: %d of %d samples of round %d accepted",

@@ -5,6 +5,8 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -28,15 +30,15 @@ func ProgressOf(campaign *state.Campaign, day int) loop.Progress {
 	return loop.Progress{
 		Day:        day,
 		Round:      campaign.Round,
-		Decided:    campaign.Domains[loop.Train].Quota,
-		Samples:    campaign.Domains[loop.Train].Committed,
-		Evaluation: campaign.Domains[loop.Evaluation].Committed,
+		Decided:    campaign.Domains[sample.Train].Quota,
+		Samples:    campaign.Domains[sample.Train].Committed,
+		Evaluation: campaign.Domains[sample.Evaluation].Committed,
 	}
 }
 
 // SetSpending sets a campaign's spending to the greater of its accepted samples' cost and its meters. Only meters
 // include wasted work, and only evidence includes work from before meters existed.
-func SetSpending(progress *loop.Progress, spec *loop.Campaign, made []loop.Made, spent state.Spent) {
+func SetSpending(progress *loop.Progress, spec *loop.Campaign, made []evidence.Made, spent state.Spent) {
 	progress.Spend(spec, made)
 	progress.Millis = max(progress.Millis, float64(spent.Millis))
 	progress.Money = max(progress.Money, float64(spent.Micros)/1e6)

@@ -9,6 +9,8 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 )
 
 // quotaCampaign is a campaign with quota_by over a space with a class and a factor of two levels.
@@ -20,19 +22,19 @@ type quotaCampaign struct {
 	searchRounds int
 	// unbalancedRounds is the number of rounds that a release without deficits decides.
 	unbalancedRounds int
-	pins             []loop.Override
+	pins             []space.Override
 	canary           bool
-	constraints      []loop.Constraint
+	constraints      []space.Constraint
 }
 
 // counts decides all rounds, and returns the number of samples of each class in the final dataset.
 func (q quotaCampaign) counts(t *testing.T) []float64 {
 	t.Helper()
-	class := loop.Factor{Name: "class", Kind: loop.Categorical}
+	class := loop.Factor{Name: "class", Kind: space.Categorical}
 	for i, weight := range q.weights {
 		class.Levels = append(class.Levels, loop.Level{Name: fmt.Sprint(i), Target: weight / lists.Sum(q.weights)})
 	}
-	light := loop.Factor{Name: "light", Kind: loop.Categorical}
+	light := loop.Factor{Name: "light", Kind: space.Categorical}
 	light.Levels = []loop.Level{{Name: "day", Target: .5}, {Name: "night", Target: .5}}
 	s := &loop.Space{Name: "s", Factors: []loop.Factor{class, light}, Constraints: q.constraints}
 
@@ -47,9 +49,9 @@ func (q quotaCampaign) counts(t *testing.T) []float64 {
 		SearchSamples: searchSamples,
 		SearchRounds:  q.searchRounds,
 	}
-	policy := loop.DefaultPolicy()
+	policy := decide.DefaultPolicy()
 	policy.Name = "default"
-	arms := loop.Arms{Stable: &policy}
+	arms := decide.Arms{Stable: &policy}
 	if q.canary {
 		arms.Canary = &policy
 		arms.Share = 300_000
@@ -82,8 +84,8 @@ func (q quotaCampaign) counts(t *testing.T) []float64 {
 func TestQuotasAreExactOverACampaign(t *testing.T) {
 	equal := slices.Repeat([]float64{1}, 100)
 	skewed := append([]float64{40, 40}, slices.Repeat([]float64{1}, 20)...)
-	night := []loop.Override{{Slice: map[string]string{"light": "night"}, Share: .13, Author: "ann", Reason: "test"}}
-	firstOnlyByDay := []loop.Constraint{{When: []loop.LevelSet{
+	night := []space.Override{{Slice: map[string]string{"light": "night"}, Share: .13, Author: "ann", Reason: "test"}}
+	firstOnlyByDay := []space.Constraint{{When: []space.LevelSet{
 		{Factor: 0, Levels: []int{0}},
 		{Factor: 1, Levels: []int{1}},
 	}}}
@@ -129,15 +131,15 @@ func TestQuotasAreExactOverACampaign(t *testing.T) {
 
 // C6: the requests of a make list do not all give their remainders to the same classes.
 func TestQuotasAreExactOverAMakeList(t *testing.T) {
-	class := loop.Factor{Name: "class", Kind: loop.Categorical}
+	class := loop.Factor{Name: "class", Kind: space.Categorical}
 	for i := range 10 {
 		class.Levels = append(class.Levels, loop.Level{Name: fmt.Sprint(i), Target: .1})
 	}
 	s := &loop.Space{Name: "s", Factors: []loop.Factor{class}}
-	c := &loop.Campaign{Name: "c", QuotaBy: "class", Rounds: 1, Make: []loop.Request{{Count: 3}, {Count: 3}, {Count: 4}}}
+	c := &loop.Campaign{Name: "c", QuotaBy: "class", Rounds: 1, Make: []space.Request{{Count: 3}, {Count: 3}, {Count: 4}}}
 
 	budget := NewPlanner(c, s, time.Time{}).Next()
-	round, err := loop.Decide(s, nil, nil, nil, budget, 1)
+	round, err := decide.Decide(s, nil, nil, nil, budget, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

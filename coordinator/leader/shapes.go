@@ -8,7 +8,7 @@ import (
 
 // This file adapts rounds to workers and gate machines of earlier releases (C25).
 
-// WholeBins returns [loop.Budget.WholeBins] for a campaign's next round: whether one of its workers or gate machines
+// WholeBins returns [space.Budget.WholeBins] for a campaign's next round: whether one of its workers or gate machines
 // runs a release that cannot draw shapes. provisional means that the previous leader's workers may still reconnect and
 // change the result.
 func (l *Leader) WholeBins(s *state.State, campaign *state.Campaign) (wholeBins, provisional bool) {
@@ -28,7 +28,7 @@ func (l *Leader) WholeBins(s *state.State, campaign *state.Campaign) (wholeBins,
 	return true, !l.inheritUntil.IsZero()
 }
 
-// FirstKroneckerStart returns [loop.Budget.KroneckerStart] for a campaign's first round: 1, or 0 if the campaign asks
+// FirstKroneckerStart returns [space.Budget.KroneckerStart] for a campaign's first round: 1, or 0 if the campaign asks
 // for separate draws, or if a node, worker or gate machine lacks that sequence.
 func (l *Leader) FirstKroneckerStart(s *state.State, campaign *loop.Campaign) uint64 {
 	if campaign.Draws == loop.DrawsSeparate {
@@ -46,7 +46,7 @@ func (l *Leader) FirstKroneckerStart(s *state.State, campaign *loop.Campaign) ui
 	return 1
 }
 
-// SupportsEvenAssets reports whether a campaign's workers and gate machines allow [loop.Budget.EvenAssets].
+// SupportsEvenAssets reports whether a campaign's workers and gate machines allow [space.Budget.EvenAssets].
 func (l *Leader) SupportsEvenAssets(s *state.State, campaign *loop.Campaign) bool {
 	lacking, known := l.someWorkerLacks(campaign.Generator, func(w *loop.Worker) bool { return w.ExactValues })
 	if !known {

@@ -14,6 +14,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/space"
 )
 
@@ -134,7 +135,7 @@ func checkGateFactors(c *loop.Campaign, t *space.Translation) error {
 
 // DryRun returns a function that decides a campaign's next round with the given policies, and without evidence. An
 // error means that the campaign would stall. The function does not read the state.
-func DryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, now time.Time) func() error {
+func DryRun(s *state.State, campaign *state.Campaign, arms decide.Arms, now time.Time) func() error {
 	c := campaign.Campaign
 	planner := PlannerOf(s, campaign, now)
 	last := s.Previous(c.Name, campaign.Round, campaign.SpaceVersion)

@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/spec"
 	"hone/tests/long"
@@ -92,9 +95,9 @@ func TestARangeLastsAsLongAsItsEdges(t *testing.T) {
 func resultsIn(t *testing.T, s *loop.Space, random *rand.Rand) *loop.Evidence {
 	t.Helper()
 	e := &loop.Evidence{}
-	scores := loop.SampleScores{Model: "net@1", Scored: 300, Codes: make([][]loop.Code, len(s.Factors))}
+	scores := evidence.SampleScores{Model: "net@1", Scored: 300, Codes: make([][]loop.Code, len(s.Factors))}
 	for range scores.Scored {
-		line := loop.Line{Source: loop.SourceTarget, Origin: loop.Real, Weight: loop.MicroUnits, Rows: 20, Failures: 1}
+		line := evidence.Line{Source: space.SourceTarget, Origin: evidence.Real, Weight: evidence.MicroUnits, Rows: 20, Failures: 1}
 		score := random.Float64()
 		for f, factor := range s.Factors {
 			level := random.IntN(len(factor.Levels))
@@ -105,7 +108,7 @@ func resultsIn(t *testing.T, s *loop.Space, random *rand.Rand) *loop.Evidence {
 
 			code := loop.Code(level)
 			if factor.Name == "lens" && random.IntN(2) == 0 {
-				code = loop.Unknown
+				code = space.Unknown
 			}
 			line.Codes = append(line.Codes, code)
 			scores.Codes[f] = append(scores.Codes[f], code)
@@ -114,18 +117,18 @@ func resultsIn(t *testing.T, s *loop.Space, random *rand.Rand) *loop.Evidence {
 		scores.Values = append(scores.Values, score)
 	}
 	e.Sort()
-	e.Scores = []loop.SampleScores{scores}
+	e.Scores = []evidence.SampleScores{scores}
 	return e
 }
 
-func budgetOfRound(number int) loop.Budget {
-	return loop.Budget{
-		Campaign: "c", Number: number, Train: 2000, QuotaBy: "part", Evaluation: loop.EvaluationPlan{Mixture: 20, Probe: 20},
+func budgetOfRound(number int) space.Budget {
+	return space.Budget{
+		Campaign: "c", Number: number, Train: 2000, QuotaBy: "part", Evaluation: space.EvaluationPlan{Mixture: 20, Probe: 20},
 		Revision: space.RecordedSignals, Accumulate: true, KeepZeroShares: true, FollowFailures: true, KroneckerStart: 1,
 	}
 }
 
-func policyWith(t *testing.T, keys string) *loop.Policy {
+func policyWith(t *testing.T, keys string) *decide.Policy {
 	t.Helper()
 	p, err := spec.ParsePolicy([]byte("{name: p, " + keys + "}"))
 	if err != nil {
@@ -137,13 +140,13 @@ func policyWith(t *testing.T, keys string) *loop.Policy {
 func TestBoostsAndTheTiltContinueInAnotherVersionC47(t *testing.T) {
 	policy := policyWith(t, "strategy: hone")
 	first := versionWith(t, 1, partFactor, speedFactor)
-	round, err := loop.Decide(first, policy, nil, resultsIn(t, first, rand.New(rand.NewPCG(1, 1))), budgetOfRound(1), 1)
+	round, err := decide.Decide(first, policy, nil, resultsIn(t, first, rand.New(rand.NewPCG(1, 1))), budgetOfRound(1), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	second := versionWith(t, 2, "{name: speed, edges: [0, 5, 10, 20, 40]}", "{name: part, levels: [bolt, screw, nut]}")
-	next, err := loop.Decide(second, policy, space.NewTranslation(first, second).Previous(&round), nil, budgetOfRound(2), 1)
+	next, err := decide.Decide(second, policy, space.NewTranslation(first, second).Previous(&round), nil, budgetOfRound(2), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,8 +164,8 @@ func TestBoostsAndTheTiltContinueInAnotherVersionC47(t *testing.T) {
 
 func TestFailingCellsLastOnlyWithTheirLevelsC47(t *testing.T) {
 	first := versionWith(t, 1, partFactor, speedFactor)
-	factor := loop.TiltedFactor{Factor: 0, Odds: [][]float64{{1, 1, 0.001}}, Ranks: make([]float64, 3), Failing: []int{2}}
-	round := &loop.Round{Tilt: &loop.Tilt{Factors: []loop.TiltedFactor{factor}}}
+	factor := space.TiltedFactor{Factor: 0, Odds: [][]float64{{1, 1, 0.001}}, Ranks: make([]float64, 3), Failing: []int{2}}
+	round := &loop.Round{Tilt: &space.Tilt{Factors: []space.TiltedFactor{factor}}}
 
 	for factors, want := range map[string][]int{
 		speedFactor + ", " + partFactor:             {2},
@@ -189,15 +192,15 @@ func TestEveryStrategyDecidesThroughAnyChangesOfTheSpaceC47(t *testing.T) {
 	}
 	policies := []string{
 		"strategy: hone", "curriculum: {share: 0.2}", "coverage: {order: 2, samples: 2, share: 0.1}",
-		"strategy: " + loop.StrategyFailure, "strategy: learnability", "strategy: doremi", "strategy: odm",
+		"strategy: " + decide.StrategyFailure, "strategy: learnability", "strategy: doremi", "strategy: odm",
 	}
 
 	for seed := range uint64(14) {
 		random := rand.New(rand.NewPCG(seed, 1))
-		arms := loop.Arms{Stable: policyWith(t, policies[int(seed)%len(policies)])}
+		arms := decide.Arms{Stable: policyWith(t, policies[int(seed)%len(policies)])}
 		if seed%2 == 1 {
 			arms.Canary = policyWith(t, policies[random.IntN(len(policies))])
-			arms.Share = loop.MostCanary
+			arms.Share = decide.MostCanary
 		}
 
 		var previous *loop.Round
@@ -215,8 +218,8 @@ func TestEveryStrategyDecidesThroughAnyChangesOfTheSpaceC47(t *testing.T) {
 			}
 
 			round, err := arms.Decide(s, previous, resultsIn(t, s, random), budgetOfRound(number), seed)
-			if err != nil || round.Quota(loop.Train) != 2000 {
-				t.Fatalf("seed %d, round %d with %v: got %d samples, %v", seed, number, factors, round.Quota(loop.Train), err)
+			if err != nil || round.Quota(sample.Train) != 2000 {
+				t.Fatalf("seed %d, round %d with %v: got %d samples, %v", seed, number, factors, round.Quota(sample.Train), err)
 			}
 			previous = &round
 			before = s

@@ -9,6 +9,9 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 )
 
 // StopCheck checks a campaign's stopping conditions (Campaign.Until) and budget (Campaign.Money) against its results,
@@ -54,7 +57,7 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 
 	// The query selects the outcomes of the model versions that the conditions need, and the campaign's spending. A
 	// policy's Window is how many versions of each line it reads.
-	check.Query = EvidenceQuery(s, campaign, &loop.Policy{Window: versionsNeeded(spec)}, models)
+	check.Query = EvidenceQuery(s, campaign, &decide.Policy{Window: versionsNeeded(spec)}, models)
 	check.Query.FirstRound = 1 // spending covers all rounds,
 	check.Query.Sliced = nil   // and all components, not just those that fix a slice,
 	check.Query.Timed = true   // and needs their generator time
@@ -169,7 +172,7 @@ func afterSearch(s *state.State, campaign *loop.Campaign, sealed []state.ModelVe
 // lineProgress returns the number of samples that each of a line's newest versions was trained on or, without a
 // record, that were published when it was sealed.
 func lineProgress(s *state.State, campaign *loop.Campaign, line string, sealed []state.ModelVersion) loop.ProgressLine {
-	out := loop.ProgressLine{Name: line, Slices: map[int]loop.Proportion{}}
+	out := loop.ProgressLine{Name: line, Slices: map[int]evidence.Proportion{}}
 	rounds := s.Rounds(campaign.Name)
 	for _, model := range sealed[max(0, len(sealed)-versionsNeeded(campaign)):] {
 		var version loop.VersionProgress
@@ -180,7 +183,7 @@ func lineProgress(s *state.State, campaign *loop.Campaign, line string, sealed [
 				continue // the model cannot have been trained on this round
 			}
 			for _, component := range round.Components {
-				if component.Domain == loop.Train {
+				if component.Domain == sample.Train {
 					version.Samples += component.Committed
 				}
 			}

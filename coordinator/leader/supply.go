@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/spec"
 )
@@ -136,7 +137,7 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 		info.rounds++
 		info.open = append(info.open, info.rounds)
 		for i := range round.Components {
-			if p := &round.Components[i]; p.Domain == loop.Train {
+			if p := &round.Components[i]; p.Domain == sample.Train {
 				info.decided += p.Quota
 			}
 		}
@@ -160,7 +161,7 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 					Round:     number,
 					Domain:    p.Domain,
 					Component: p.Component,
-					Attempt:   loop.MaxAttempt,
+					Attempt:   sample.MaxAttempt,
 					Count:     int(p.Quota),
 				}, now)
 			} else if l.scanPlace(s, at, info.campaign, &round.Decided.Round, p, inherit, now) {

@@ -8,6 +8,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -276,7 +277,7 @@ func (l *Leader) HoldCommands(s *state.State, now time.Time) (out []*state.HoldW
 		isReplicated := slices.ContainsFunc(replicated, func(stored state.Hold) bool {
 			return stored.Worker == h.Worker && stored.Generator == h.Generator && stored.Until == until
 		})
-		if !isReplicated && loop.ValidName(h.Generator) {
+		if !isReplicated && sample.ValidName(h.Generator) {
 			out = append(out, &state.HoldWorker{
 				Worker:    h.Worker,
 				Generator: h.Generator,

@@ -25,6 +25,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Options configure a node.
@@ -143,7 +144,7 @@ func New(o Options) (*Node, error) {
 	if o.Hooks.PeerAPI == nil {
 		o.Hooks.PeerAPI = httpPeerAPI{}
 	}
-	if !loop.ValidName(o.Name) {
+	if !sample.ValidName(o.Name) {
 		return nil, invalid.Errorf("node", "%q is not a node's name", o.Name).
 			WithRemedy(invalid.NameRule)
 	}

@@ -17,6 +17,8 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -80,7 +82,7 @@ func (r *running) stop() {
 }
 
 func policy(n int) state.Command {
-	p := loop.DefaultPolicy()
+	p := decide.DefaultPolicy()
 	p.Name = fmt.Sprintf("p%d", n)
 	return state.Command{PutPolicy: &state.PutPolicy{Policy: p, Document: "name: " + p.Name}}
 }
@@ -386,7 +388,7 @@ func TestChanges(t *testing.T) {
 	inBubble(t, func(t *testing.T, dir string) {
 		n := run(t, dir).leading()
 		space := state.Command{PutSpace: &state.PutSpace{Space: loop.Space{Name: "lab", Factors: []loop.Factor{{Name: "light",
-			Kind: loop.Categorical, Levels: []loop.Level{{Name: "low", Target: 1}}}}}}}
+			Kind: space.Categorical, Levels: []loop.Level{{Name: "low", Target: 1}}}}}}}
 		got := make(chan []loop.Change, 1)
 		go func() {
 			changes, err := n.Changes(t.Context(), 0, 10)

@@ -206,7 +206,7 @@ func (s *stream) Addr() net.Addr { return s.advertised }
 type handshake struct{ cluster, node string }
 
 // On the wire, a handshake is a digest of the cluster ID followed by the node name, zero-padded to nameBytes.
-// loop.ValidName guarantees that the name fits.
+// sample.ValidName guarantees that the name fits.
 const nameBytes = 64
 
 func (g handshake) encode() (out [sha256.Size + nameBytes]byte) {

@@ -23,6 +23,7 @@ import (
 	"hone/internal/fsync"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // InspectSnapshot verifies a snapshot and returns a summary of it.
@@ -81,7 +82,7 @@ func RestoreSnapshot(ctx context.Context, dir, name string, r io.Reader, lake La
 func restoreSnapshot(
 	ctx context.Context, dir, name string, r io.Reader, lake Lake, others PeerAPI,
 ) (_ Restored, err error) {
-	if !loop.ValidName(name) {
+	if !sample.ValidName(name) {
 		return Restored{}, invalid.Errorf("node", "%q is not a node's name", name)
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/fault"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Options tune the schedule; the zero value is the default.
@@ -72,7 +73,7 @@ type Run struct {
 	Camera bool
 	// Usage means that the campaign prices usage: only workers that report it are leased the run.
 	Usage bool
-	// UnitSize is the campaign's, 1..loop.MaxUnit.
+	// UnitSize is the campaign's, 1..sample.MaxUnit.
 	UnitSize int
 	// Adaptive means that the campaign does not state its unit size. Its first units are then smaller, and units that
 	// have a slow start are larger.
@@ -167,7 +168,7 @@ func New(o Options) *Schedule {
 // unchanged. Earlier attempts at the same indices are dropped.
 func (s *Schedule) Offer(r Run, now time.Time) {
 	s.advance(now)
-	r.Count = min(r.Count, loop.MaxQuota-min(r.First, loop.MaxQuota)) // drop the indices from MaxQuota on
+	r.Count = min(r.Count, sample.MaxQuota-min(r.First, sample.MaxQuota)) // drop the indices from MaxQuota on
 	if r.Count == 0 {
 		return
 	}
@@ -193,14 +194,14 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		old.tilted = r.Tilted
 		old.needsAssets = r.Assets
 		old.needsCamera = r.Camera
-		old.unitSize = uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
+		old.unitSize = uint64(min(max(r.UnitSize, 1), sample.MaxUnit))
 		old.adaptive = r.Adaptive
 		old.version = r.Version
 		old.needsUsage = r.Usage
 		old.shaped = r.Shaped
 		old.kronecker = r.Kronecker
 		old.exact = r.Exact
-		old.block = uint64(min(max(r.Block, 1), loop.MaxUnit))
+		old.block = uint64(min(max(r.Block, 1), sample.MaxUnit))
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
 		}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -131,24 +133,24 @@ func TestSettingsBySplitHaveTheirOwnSpeed(t *testing.T) {
 		s.Join(w, at(0))
 	}
 
-	for _, domain := range []loop.Domain{loop.Train, loop.Evaluation} {
+	for _, domain := range []sample.Domain{sample.Train, sample.Evaluation} {
 		r := run("c", 1, 0, 100)
 		r.Domain, r.Settings, r.Rules = domain, loop.Settings{"fidelity": "draft"}, loop.SettingsRules{{Split: "evaluation", Settings: loop.Settings{"fidelity": "final"}}}
-		r.Own = r.Rules.Within(r.Settings, &loop.Component{Domain: domain})
+		r.Own = r.Rules.Within(r.Settings, &space.Component{Domain: domain})
 		s.Offer(r, at(0))
 	}
 
 	wantIDs(t, s.Next("old", 9, at(0)))
 	wantIDs(t, s.Next("drafts", 9, at(0)))
 	for _, l := range s.Next("a", 2, at(0)) {
-		s.Staged(l.Unit, "a", map[loop.Domain]int64{loop.Train: 100, loop.Evaluation: 10_000}[l.Unit.Domain]*int64(l.Unit.Count), at(0))
+		s.Staged(l.Unit, "a", map[sample.Domain]int64{sample.Train: 100, sample.Evaluation: 10_000}[l.Unit.Domain]*int64(l.Unit.Count), at(0))
 	}
 
-	sizes := map[loop.Domain]int{}
+	sizes := map[sample.Domain]int{}
 	for _, l := range s.Next("a", 2, at(0)) {
 		sizes[l.Unit.Domain] = l.Unit.Count
 	}
-	if sizes[loop.Train] != 50 || sizes[loop.Evaluation] != 5 {
+	if sizes[sample.Train] != 50 || sizes[sample.Evaluation] != 5 {
 		t.Errorf("unit sizes %v, want 50 drafts and 5 final samples", sizes)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"math"
 
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file sizes the units of a generator that pays for a start in each unit, such as a simulator's command. Such a
@@ -130,7 +130,7 @@ func (s *Schedule) paceOf(w *worker, key string) (pace, bool) {
 func (s *Schedule) sizeWithStart(t *track, p pace) uint64 {
 	limit := t.unitSize
 	if t.adaptive && p.start >= slowStartMillis {
-		limit = cmp.Or(t.campaign.sizeLimit, loop.MaxUnit)
+		limit = cmp.Or(t.campaign.sizeLimit, sample.MaxUnit)
 	}
 	millis := max(float64(s.options.UnitTime.Milliseconds()), startsPerUnit*p.start)
 	return min(limit, max(1, uint64((millis-p.start)/p.perSample)))
@@ -188,7 +188,7 @@ func (w *worker) isFilledBy(c *campaignState) bool {
 func (l *lease) limitAfterFailure() {
 	t := l.track
 	if count := uint64(l.unit.Count); count > t.unitSize {
-		t.campaign.sizeLimit = min(cmp.Or(t.campaign.sizeLimit, loop.MaxUnit), max(t.unitSize, count/2))
+		t.campaign.sizeLimit = min(cmp.Or(t.campaign.sizeLimit, sample.MaxUnit), max(t.unitSize, count/2))
 	}
 }
 

@@ -5,13 +5,14 @@ import (
 	"math/bits"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Place identifies one component of one round of one campaign: the scope of sample indices.
 type Place struct {
 	Campaign  string
 	Round     int
-	Domain    loop.Domain
+	Domain    sample.Domain
 	Component int
 }
 
@@ -154,7 +155,7 @@ func (q *queue) take(size uint64) (from, to uint64, fails int, ok bool) {
 		limit := size
 		hasGrown := q.track.adaptive && s.to-s.from > q.track.unitSize
 		if s.wasUnit && !hasGrown {
-			limit = loop.MaxUnit
+			limit = sample.MaxUnit
 		}
 
 		from, to, ok := q.track.pending.nextRun(s.from, s.to, max(limit, q.track.block))

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file holds the data that authorisation needs: tokens, and the assignments of resources to owners. A token is
@@ -191,8 +192,8 @@ func sameRights(a, b *Token) bool { return a.Role == b.Role && slices.Equal(a.Ow
 
 // checkToken rejects a token whose ID, role, name or owners are malformed.
 func checkToken(t *Token) *Refused {
-	validName := loop.ValidName(strings.Replace(t.Name, "@", ".", 1)) // one @ is allowed
-	if t.Subject != "" {                                              // a person's token
+	validName := sample.ValidName(strings.Replace(t.Name, "@", ".", 1)) // one @ is allowed
+	if t.Subject != "" {                                                // a person's token
 		validName = strings.HasPrefix(t.Name, PersonPrefix)
 	}
 

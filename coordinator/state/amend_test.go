@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 func adoptPolicy(campaign, policy string, policyVersion, campaignVersion int) Command {
@@ -137,7 +138,7 @@ func withSpaceVersions(t *testing.T) *State {
 	mustApply[SpacePut](t, s, Command{PutSpace: observed})
 
 	constrained := testSpace("lab")
-	constrained.Constraints = []loop.Constraint{{When: []loop.LevelSet{{Factor: 0, Levels: []int{0}}}}}
+	constrained.Constraints = []space.Constraint{{When: []space.LevelSet{{Factor: 0, Levels: []int{0}}}}}
 	mustApply[SpacePut](t, s, Command{PutSpace: &PutSpace{Space: constrained, Next: 3}})
 	return s
 }

@@ -7,6 +7,7 @@ import (
 
 	"hone/api/queuename"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // The labelled examples of a queue are published as two imported datasets: the chosen ones for training, and the random
@@ -89,7 +90,7 @@ func (s *State) answersOf(c *Import) Answers {
 	if c.AwaitedOf != 0 {
 		return s.Awaited(c.AnswersOf, c.AwaitedOf)
 	}
-	return s.Answers(c.AnswersOf, c.Domain == loop.Evaluation)
+	return s.Answers(c.AnswersOf, c.Domain == sample.Evaluation)
 }
 
 // checkAnswers rejects a version of a dataset of answers unless it has the current labels.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // importAssets imports a batch of assets whose objects are in epoch 1.
@@ -25,9 +26,9 @@ func withAssetCatalogue(t *testing.T) *State {
 }
 
 // spaceWithAssets stores a space whose factor queries assets. With a list, the query is resolved.
-func spaceWithAssets(list *loop.AssetList) Command {
+func spaceWithAssets(list *space.AssetList) Command {
 	c := putSpace("s", "")
-	query := &loop.AssetQuery{Where: "true"}
+	query := &space.AssetQuery{Where: "true"}
 	if list != nil {
 		query.Cells = []uint32{0, 1, 2}
 	}
@@ -75,7 +76,7 @@ func TestAnInvalidUseOfAssetsIsRejectedC37(t *testing.T) {
 func TestBatchesAndListsOfAssetsStayReferencedC37(t *testing.T) {
 	s := withAssetCatalogue(t)
 	batch := importAssets("first", 9)
-	list := loop.AssetList(object("manifests", 1, "list", 2))
+	list := space.AssetList(object("manifests", 1, "list", 2))
 
 	mustApply[AssetsChanged](t, s, batch)
 	mustApply[SpacePut](t, s, spaceWithAssets(&list))

@@ -10,6 +10,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // campaign is the stored state of a campaign: a request for samples, which are generated in rounds. Readers get a
@@ -133,12 +135,12 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 // campaign against its space.
 func checkCampaign(c *loop.Campaign) *Refused {
 	switch {
-	case !loop.ValidName(c.Name):
+	case !sample.ValidName(c.Name):
 		return refuseName("name", c.Name)
-	case c.Rounds < 1 || c.Rounds > loop.MaxRounds:
-		return refused(Invalid, "rounds", "%d rounds; 1 to %d are allowed", c.Rounds, loop.MaxRounds)
-	case c.UnitSize < 1 || c.UnitSize > loop.MaxUnit:
-		return refused(Invalid, "unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, loop.MaxUnit)
+	case c.Rounds < 1 || c.Rounds > space.MaxRounds:
+		return refused(Invalid, "rounds", "%d rounds; 1 to %d are allowed", c.Rounds, space.MaxRounds)
+	case c.UnitSize < 1 || c.UnitSize > sample.MaxUnit:
+		return refused(Invalid, "unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, sample.MaxUnit)
 	}
 	return nil
 }
@@ -176,7 +178,7 @@ func (c *campaign) anyComponent(match func(*component) bool) bool {
 
 // requested returns the number of samples requested over all rounds, by domain. The third domain, probe, has none.
 func (c *campaign) requested() [3]uint64 {
-	return [3]uint64{loop.Train: c.spec.Samples, loop.Evaluation: uint64(c.spec.Rounds) * c.evaluationQuota()}
+	return [3]uint64{sample.Train: c.spec.Samples, sample.Evaluation: uint64(c.spec.Rounds) * c.evaluationQuota()}
 }
 
 // evaluationQuota returns the number of evaluation samples per round.
@@ -314,10 +316,10 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 		return nil
 	}
 
-	training := view.Domains[loop.Train]
+	training := view.Domains[sample.Train]
 	for n, r := range s.campaigns[campaign].rounds {
 		for _, comp := range r.components {
-			if comp.domain != loop.Train {
+			if comp.domain != sample.Train {
 				continue
 			}
 
@@ -332,7 +334,7 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 					if !found { // the indices from reserved on are pending, but in no set
 						index = max(from, comp.reserved)
 					}
-					name := loop.Name{Domain: loop.Train, Round: n + 1, Component: comp.number, Index: index}
+					name := loop.Name{Domain: sample.Train, Round: n + 1, Component: comp.number, Index: index}
 					all = append(all, Uncommitted{name, float64(count) / float64(taken), abandoned})
 					from = index + 1
 				}
@@ -357,7 +359,7 @@ func (s *State) FirstAttempts(campaign string, maxRounds int, perRound uint64) (
 	}
 
 	for number := len(c.rounds); number > 0 && maxRounds > 0; number-- {
-		training := lists.Filter(c.round(number).components, func(k *component) bool { return k.domain == loop.Train })
+		training := lists.Filter(c.round(number).components, func(k *component) bool { return k.domain == sample.Train })
 		if !slices.ContainsFunc(training, func(k *component) bool { return k.rejected > 0 }) {
 			continue
 		}
@@ -369,7 +371,7 @@ func (s *State) FirstAttempts(campaign string, maxRounds int, perRound uint64) (
 			for index := range taken {
 				hasFailed := k.abandoned.contains(index) || k.attempt(index) > k.refunded.get(index)
 				if hasFailed || k.committed.contains(index) {
-					name := loop.Name{Domain: loop.Train, Round: number, Component: k.number, Index: index}
+					name := loop.Name{Domain: sample.Train, Round: number, Component: k.number, Index: index}
 					names = append(names, name)
 					failed = append(failed, hasFailed)
 				}
@@ -383,7 +385,7 @@ func (s *State) FirstAttempts(campaign string, maxRounds int, perRound uint64) (
 // they are in use. Otherwise another owner could create them, and decide the campaign's rounds.
 func (s *State) claimLearningInputs(c *loop.Campaign) {
 	claim := func(kind, name string) {
-		if s.version >= Claiming && loop.ValidName(name) && !s.nameInUse(kind, name) {
+		if s.version >= Claiming && sample.ValidName(name) && !s.nameInUse(kind, name) {
 			// The assignment is rejected, without effect, if the name has an owner already.
 			s.assignOwner(&AssignOwner{Assignment: Assignment{Kind: kind, Name: name, Owner: c.Owner}})
 		}

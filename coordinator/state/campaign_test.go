@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 )
 
 // withNewerSpace returns a state whose campaign uses version 1 of a space that has two versions.
@@ -71,7 +72,7 @@ func TestACampaignIsRejectedIfOneOfItsDatasetNamesIsInUse(t *testing.T) {
 // createListing creates a campaign that lists the samples to generate, and so has no policy.
 func createListing(name string, samples uint64) Command {
 	listing := testCampaign(name, samples, 1)
-	listing.Make = []loop.Request{{Count: samples}}
+	listing.Make = []space.Request{{Count: samples}}
 	listing.Policy = ""
 	listing.LearnFrom = nil
 
@@ -108,7 +109,7 @@ func TestTheRoundOfACampaignThatListsItsSamplesHasNoPolicyVersion(t *testing.T) 
 	mustApply[CampaignCreated](t, s, createListing("m", 5))
 	r := testRound("m", 1, 5)
 	r.PolicyVersion = 0
-	r.Strategy = loop.StrategyMake
+	r.Strategy = decide.StrategyMake
 	open := openRound(r, nil, nil)
 
 	open.OpenRound.PolicyVersion = 1

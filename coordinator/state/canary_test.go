@@ -3,7 +3,8 @@ package state
 import (
 	"testing"
 
-	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 )
 
 func putCanary(name string, share uint32) Command {
@@ -16,7 +17,7 @@ func putCanary(name string, share uint32) Command {
 func canaryRound(canary int) Command {
 	c := openRound(testRound("c", 1, 4), nil, nil)
 	c.OpenRound.Canary = canary
-	c.OpenRound.Round.Canary = &loop.CanaryArm{PolicyVersion: canary, Share: loop.MostCanary}
+	c.OpenRound.Round.Canary = &space.CanaryArm{PolicyVersion: canary, Share: decide.MostCanary}
 	return c
 }
 
@@ -24,8 +25,8 @@ func canaryRound(canary int) Command {
 func withCanary(t *testing.T) *State {
 	t.Helper()
 	s := prepared(t, 12, 3, 3)
-	mustApply[PolicyPut](t, s, putCanary("plain", loop.LeastCanary))
-	mustApply[PolicyPut](t, s, putCanary("plain", loop.MostCanary))
+	mustApply[PolicyPut](t, s, putCanary("plain", decide.LeastCanary))
+	mustApply[PolicyPut](t, s, putCanary("plain", decide.MostCanary))
 	return s
 }
 
@@ -36,9 +37,9 @@ func stableVersionOf(s *State) int {
 
 func TestACanaryNeedsAValidShareAndAStableVersion(t *testing.T) {
 	wantAllRefused(t, prepared(t, 12, 3, 3), []badCommand{
-		{"too small a share", Invalid, putCanary("plain", loop.LeastCanary-1)},
-		{"too large a share", Invalid, putCanary("plain", loop.MostCanary+1)},
-		{"the first version of a policy", Conflict, putCanary("new", loop.MostCanary)},
+		{"too small a share", Invalid, putCanary("plain", decide.LeastCanary-1)},
+		{"too large a share", Invalid, putCanary("plain", decide.MostCanary+1)},
+		{"the first version of a policy", Conflict, putCanary("new", decide.MostCanary)},
 	})
 }
 
@@ -46,9 +47,9 @@ func TestOnlyAnotherShareMakesTheSameCanaryANewVersion(t *testing.T) {
 	s := prepared(t, 12, 3, 3)
 	put := func(share uint32) PolicyPut { return mustApply[PolicyPut](t, s, putCanary("plain", share)) }
 
-	wantEqual(t, "a canary", put(loop.LeastCanary), PolicyPut{"plain", 2, true})
-	wantEqual(t, "its retry", put(loop.LeastCanary), PolicyPut{"plain", 2, false})
-	wantEqual(t, "another share", put(loop.MostCanary), PolicyPut{"plain", 3, true})
+	wantEqual(t, "a canary", put(decide.LeastCanary), PolicyPut{"plain", 2, true})
+	wantEqual(t, "its retry", put(decide.LeastCanary), PolicyPut{"plain", 2, false})
+	wantEqual(t, "another share", put(decide.MostCanary), PolicyPut{"plain", 3, true})
 }
 
 func TestACanaryRunsBesideTheStableVersion(t *testing.T) {
@@ -56,7 +57,7 @@ func TestACanaryRunsBesideTheStableVersion(t *testing.T) {
 		canary, ok := s.Canary("plain")
 		wantEqual(t, "there is a canary", ok, true)
 		wantEqual(t, "its version", canary.Policy.Version, 3)
-		wantEqual(t, "its share", canary.Canary, loop.MostCanary)
+		wantEqual(t, "its share", canary.Canary, decide.MostCanary)
 
 		wantEqual(t, "stable version", stableVersionOf(s), 1)
 		wantEqual(t, "listed policies", len(s.Policies()), 1)
@@ -124,7 +125,7 @@ func TestStartingOrEndingACanaryInvalidatesAPendingProposal(t *testing.T) {
 	mustApply[RoundProposed](t, s, proposeRound(t, s, 1, 1, nil, 4))
 	wantValidProposal(t, s)
 
-	mustApply[PolicyPut](t, s, putCanary("plain", loop.MostCanary))
+	mustApply[PolicyPut](t, s, putCanary("plain", decide.MostCanary))
 	wantInvalidatedByCanary()
 	wantRefused(t, s, Stale, approve(s, 1, "ann"))
 
@@ -135,8 +136,8 @@ func TestStartingOrEndingACanaryInvalidatesAPendingProposal(t *testing.T) {
 
 func TestASnapshotWithAnImpossibleCanaryIsRejected(t *testing.T) {
 	for name, share := range map[string]uint32{
-		"no stable version": loop.MostCanary,
-		"too large a share": loop.MostCanary + 1,
+		"no stable version": decide.MostCanary,
+		"too large a share": decide.MostCanary + 1,
 	} {
 		t.Run(name, func(t *testing.T) {
 			wantRestoreError(t, prepared(t, 12, 3, 3), func(r *record) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Code is a version of a project's generator (C44). The lake has its manifest, and perhaps its files.
@@ -43,7 +43,7 @@ func (s *State) putCode(c *PutCode) Event {
 	switch {
 	case len(s.spaces[next.Space]) == 0:
 		return *notFound("space", next.Space)
-	case !loop.ValidName(next.Generator) || (exists && old.Space != next.Space):
+	case !sample.ValidName(next.Generator) || (exists && old.Space != next.Space):
 		return *refused(Invalid, "generator", "%q is not a generator of space %q", next.Generator, next.Space)
 	case next.Owner != "" && next.Owner != s.SpaceOwner(next.Space):
 		return *refused(Conflict, "owner", "the owner of space %q has changed", next.Space)

@@ -1,6 +1,12 @@
 package state
 
-import "hone/loop"
+import (
+	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
+)
 
 // Command is one operation on the state machine. Exactly one field other than By and Claim is set. The CBOR keys of all
 // commands are the format of the Raft log, and must never change.
@@ -95,8 +101,8 @@ type PutSpace struct {
 
 // PutPolicy stores the next version of a policy, like PutSpace. Result: PolicyPut.
 type PutPolicy struct {
-	Policy   loop.Policy `cbor:"1,keyasint"`
-	Document string      `cbor:"2,keyasint"`
+	Policy   decide.Policy `cbor:"1,keyasint"`
+	Document string        `cbor:"2,keyasint"`
 	// Next works like PutSpace.Next.
 	Next   int    `cbor:"3,keyasint,omitempty"`
 	Author string `cbor:"4,keyasint,omitempty"`
@@ -308,9 +314,9 @@ type OpenRound struct {
 	// Models are the model versions that the evidence comes from (I10).
 	Models []loop.EvidenceModel `cbor:"10,keyasint,omitempty"`
 	// Budget, Build and Architecture are the remaining inputs needed to replay the decision (I4).
-	Budget       *loop.Budget `cbor:"11,keyasint,omitempty"`
-	Build        string       `cbor:"12,keyasint,omitempty"`
-	Architecture string       `cbor:"13,keyasint,omitempty"`
+	Budget       *space.Budget `cbor:"11,keyasint,omitempty"`
+	Build        string        `cbor:"12,keyasint,omitempty"`
+	Architecture string        `cbor:"13,keyasint,omitempty"`
 	// Canary is the campaign's canary policy version as the proposer saw it (C15), or 0.
 	Canary int `cbor:"14,keyasint,omitempty"`
 }
@@ -391,11 +397,11 @@ type Rejected struct {
 // Extension sets reserved := min(quota, max(reserved, Reserved)) for one component (C2). It is ignored if the component
 // does not exist.
 type Extension struct {
-	Campaign  string      `cbor:"1,keyasint"`
-	Round     int         `cbor:"2,keyasint"`
-	Domain    loop.Domain `cbor:"3,keyasint"`
-	Component int         `cbor:"4,keyasint"`
-	Reserved  uint64      `cbor:"5,keyasint"`
+	Campaign  string        `cbor:"1,keyasint"`
+	Round     int           `cbor:"2,keyasint"`
+	Domain    sample.Domain `cbor:"3,keyasint"`
+	Component int           `cbor:"4,keyasint"`
+	Reserved  uint64        `cbor:"5,keyasint"`
 }
 
 // Append adds a part of outcomes, observations or scores, coalesced from one or more posts. All posts must belong to
@@ -553,10 +559,10 @@ type RetireDataset struct {
 type Import struct {
 	Name string `cbor:"1,keyasint"`
 	// ExpectedLatest is the latest version at the time of proposing; 0 if none. The new version is ExpectedLatest+1.
-	ExpectedLatest int         `cbor:"2,keyasint"`
-	Space          string      `cbor:"3,keyasint"`
-	Domain         loop.Domain `cbor:"4,keyasint"`
-	Origin         loop.Origin `cbor:"5,keyasint"`
+	ExpectedLatest int             `cbor:"2,keyasint"`
+	Space          string          `cbor:"3,keyasint"`
+	Domain         sample.Domain   `cbor:"4,keyasint"`
+	Origin         evidence.Origin `cbor:"5,keyasint"`
 	// Content is a digest of the samples: bytes, examples, scenarios, split and origin. The manifest's digest cannot
 	// serve for deduplication, because its rows include the version number.
 	Content   loop.Digest `cbor:"6,keyasint"`
@@ -602,10 +608,10 @@ type Compacting struct {
 
 // Selected is a set of samples of one component.
 type Selected struct {
-	Round     int         `cbor:"1,keyasint"`
-	Domain    loop.Domain `cbor:"2,keyasint"`
-	Component int         `cbor:"3,keyasint"`
-	Indices   Indices     `cbor:"4,keyasint"`
+	Round     int           `cbor:"1,keyasint"`
+	Domain    sample.Domain `cbor:"2,keyasint"`
+	Component int           `cbor:"3,keyasint"`
+	Indices   Indices       `cbor:"4,keyasint"`
 }
 
 // Revoke withdraws committed samples (C13). Result: Revoked.

@@ -175,7 +175,7 @@ func (c *Command) operationVersion() int {
 	case c.VoidOutcomes != nil && c.VoidOutcomes.Scores:
 		return Scoring
 	case c.RecordReviews != nil,
-		c.PutPolicy != nil && c.PutPolicy.Policy.SignOff != loop.SignOff{}:
+		c.PutPolicy != nil && c.PutPolicy.Policy.SignOff != decide.SignOff{}:
 		return Reviewing
 	case c.Deduplicate != nil:
 		return Deduplicating
@@ -339,7 +339,7 @@ func campaignSpecVersion(c *loop.Campaign) int {
 }
 
 func (c *OpenRound) requiredVersion() int {
-	var budget loop.Budget
+	var budget space.Budget
 	if c.Budget != nil {
 		budget = *c.Budget
 	}
@@ -381,9 +381,9 @@ func (c *OpenRound) requiredVersion() int {
 	return FirstVersion
 }
 
-func hasAssetStart(c loop.Component) bool { return c.AssetStart != 0 }
+func hasAssetStart(c space.Component) bool { return c.AssetStart != 0 }
 
-func hasSignal(c loop.Component) bool { return c.Signal != "" }
+func hasSignal(c space.Component) bool { return c.Signal != "" }
 
 func (c *Publish) requiredVersion() int {
 	switch {
@@ -449,26 +449,26 @@ func (s RevokedSample) hasProvenance() bool { return s.Provenance != Provenance{
 
 func (s ReviewedSample) hasProvenance() bool { return s.Provenance != Provenance{} }
 
-func hasExactValues(requests []loop.Request) bool {
-	return slices.ContainsFunc(requests, func(r loop.Request) bool { return len(r.Values) > 0 })
+func hasExactValues(requests []space.Request) bool {
+	return slices.ContainsFunc(requests, func(r space.Request) bool { return len(r.Values) > 0 })
 }
 
 // hasObjective reports whether a policy has an objective, or the schedule that was added with objectives.
-func hasObjective(p *loop.Policy) bool {
+func hasObjective(p *decide.Policy) bool {
 	return p.Objective != "" || p.Curriculum.Schedule == decide.ScheduleEasyToHard
 }
 
 // hasAccumulatedTilt reports whether a round, or its canary, has a field of the tilt that accumulates over rounds.
 func hasAccumulatedTilt(r *loop.Round) bool {
-	accumulated := func(t *loop.Tilt) bool { return t != nil && t.Steps != 0 }
+	accumulated := func(t *space.Tilt) bool { return t != nil && t.Steps != 0 }
 	inCanary := r.Canary != nil && accumulated(r.Canary.Tilt)
 	return space.Shaped(r) || accumulated(r.Tilt) || inCanary
 }
 
 // hasFailingCells reports whether a round, or its canary, has a TiltedFactor.Failing.
 func hasFailingCells(r *loop.Round) bool {
-	inFactor := func(f loop.TiltedFactor) bool { return len(f.Failing) > 0 }
-	inTilt := func(t *loop.Tilt) bool { return t != nil && slices.ContainsFunc(t.Factors, inFactor) }
+	inFactor := func(f space.TiltedFactor) bool { return len(f.Failing) > 0 }
+	inTilt := func(t *space.Tilt) bool { return t != nil && slices.ContainsFunc(t.Factors, inFactor) }
 	inCanary := r.Canary != nil && inTilt(r.Canary.Tilt)
 	return inTilt(r.Tilt) || inCanary
 }
@@ -488,6 +488,6 @@ func hasFormerNames(s *loop.Space) bool {
 
 // sharesNames reports whether a space uses a name that older builds reserve.
 func sharesNames(s *loop.Space) bool {
-	return slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return loop.SharedColumn(f.Name) }) ||
-		slices.ContainsFunc(s.Derived, func(d loop.Derived) bool { return loop.SharedColumn(d.Name) })
+	return slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return space.SharedColumn(f.Name) }) ||
+		slices.ContainsFunc(s.Derived, func(d space.Derived) bool { return space.SharedColumn(d.Name) })
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // withIndicesInEveryState returns a state with 10 indices, of which 6 are reserved. Index 1 is committed at its second
@@ -46,7 +47,7 @@ func TestASampleIsClassifiedByItsNameAlone(t *testing.T) {
 		{"an unknown component", loop.Name{Round: 1, Component: 1}, JudgedClosed},
 		{"a future round", loop.Name{Round: 2}, JudgedClosed},
 		{"round 0", loop.Name{}, JudgedClosed},
-		{"an unused domain", loop.Name{Round: 1, Domain: loop.Probe}, JudgedClosed},
+		{"an unused domain", loop.Name{Round: 1, Domain: sample.Probe}, JudgedClosed},
 		{"an index beyond 32 bits", loop.Name{Round: 1, Index: 1 << 32}, JudgedClosed},
 	} {
 		t.Run(test.name, func(t *testing.T) { wantEqual(t, "class", s.Classify("c", test.sample), test.want) })
@@ -177,7 +178,7 @@ func BenchmarkCommit(b *testing.B) {
 	const committed = 100_000_000
 	s := prepared(b, 1<<31, 1, 3)
 	mustApply[RoundOpened](b, s, firstRound(1<<31, committed))
-	k := s.component("c", 1, loop.Train, 0)
+	k := s.component("c", 1, sample.Train, 0)
 	k.open, k.committed = k.committed, k.open
 	b.ReportAllocs()
 

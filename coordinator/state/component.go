@@ -4,7 +4,8 @@ import (
 	"slices"
 
 	"hone/internal/fault"
-	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // component tracks the progress of one component of a round (C1). A component is to generate quota samples, which have
@@ -20,7 +21,7 @@ import (
 type component struct {
 	// generation is for copy-on-write: see [round.mutableComponent].
 	generation uint64
-	domain     loop.Domain
+	domain     sample.Domain
 	number     int
 
 	quota    uint64
@@ -111,7 +112,7 @@ const (
 )
 
 // newComponent returns a component of which the first reserve indices are open.
-func newComponent(generation uint64, c *loop.Component, reserve uint64) *component {
+func newComponent(generation uint64, c *space.Component, reserve uint64) *component {
 	comp := &component{
 		generation: generation,
 		domain:     c.Domain,
@@ -219,7 +220,7 @@ func (k *component) rejectRefunding(index uint64, attempt, refunded int) {
 func (k *component) skip(index uint64, attempt int) {
 	switch {
 	case k.judge(index, attempt) != JudgedFresh:
-	case attempt >= loop.MaxAttempt:
+	case attempt >= sample.MaxAttempt:
 		k.abandon(index, "erased at the last attempt")
 	default:
 		k.setAttempt(index, attempt, attempt+1)

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // A campaign without a last round plans one round ahead: its totals cover the rounds so far and the next one. Quotas,
@@ -19,7 +21,7 @@ func (c *campaign) addRound(r *round) {
 	}
 
 	next := *c.spec
-	if next.Rounds < loop.MaxRounds && next.Samples+next.SamplesPerRound < loop.MaxQuota {
+	if next.Rounds < space.MaxRounds && next.Samples+next.SamplesPerRound < sample.MaxQuota {
 		next.Rounds++
 		next.Samples += next.SamplesPerRound
 	} else {
@@ -32,7 +34,7 @@ func (c *campaign) addRound(r *round) {
 // training samples. An unfinished search keeps its size.
 func (e ExtendCampaign) UpToNextRound(c *loop.Campaign, rounds int, decided uint64) *ExtendCampaign {
 	e.Rounds = max(rounds, c.SearchRounds) + 1
-	e.Samples = max(decided, c.SearchSamples) + min(e.SamplesPerRound, loop.MaxQuota)
+	e.Samples = max(decided, c.SearchSamples) + min(e.SamplesPerRound, sample.MaxQuota)
 	return &e
 }
 

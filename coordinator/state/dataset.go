@@ -6,6 +6,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // datasetPosition returns the position of a version among those of its dataset, or -1.
@@ -99,7 +100,7 @@ func (s *State) Datasets() []string { return lists.SortedKeys(s.datasets) }
 
 // Select returns the committed samples of one domain in a campaign's rounds first..last, in the form that Publish
 // takes. It copies the sets; [Snapshot.Select] does not need to.
-func (s *State) Select(campaign string, domain loop.Domain, first, last int) []Selected {
+func (s *State) Select(campaign string, domain sample.Domain, first, last int) []Selected {
 	selection := s.selected(campaign, domain, first, last)
 	for i := range selection {
 		selection[i].Indices.set = selection[i].Indices.set.clone()
@@ -108,7 +109,7 @@ func (s *State) Select(campaign string, domain loop.Domain, first, last int) []S
 }
 
 // selected is Select without copying: the result shares its sets with the state.
-func (s *State) selected(campaign string, domain loop.Domain, first, last int) []Selected {
+func (s *State) selected(campaign string, domain sample.Domain, first, last int) []Selected {
 	c := s.campaigns[campaign]
 	if c == nil {
 		return nil

@@ -9,6 +9,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/sample"
 )
 
 // This file stores the definitions that campaigns refer to: spaces (the scenarios that can be generated), policies (how
@@ -18,7 +19,7 @@ import (
 // after spaces and are case-insensitive, so two names may not differ only in case.
 func (s *State) putSpace(c *PutSpace) Event {
 	space := c.Space
-	if !loop.ValidName(space.Name) {
+	if !sample.ValidName(space.Name) {
 		return *refuseName("name", space.Name)
 	}
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
@@ -83,7 +84,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 // canary is a version that campaigns try on a share of their samples, alongside the version that they follow.
 func (s *State) putPolicy(c *PutPolicy) Event {
 	policy := c.Policy
-	if !loop.ValidName(policy.Name) {
+	if !sample.ValidName(policy.Name) {
 		return *refuseName("name", policy.Name)
 	}
 	if r := checkAuthorAndReason(c.Author, c.Reason); r != nil {
@@ -131,7 +132,7 @@ func checkCanary(share uint32, version int) *Refused {
 	if share == 0 {
 		return nil
 	}
-	if err := loop.ValidateCanary(share); err != nil {
+	if err := decide.ValidateCanary(share); err != nil {
 		return refused(Invalid, "canary", "%d/1,000,000 is not the share of a canary", share)
 	}
 	if version == 1 {
@@ -164,7 +165,7 @@ func (s *State) canary(c *campaign) int {
 // registerGenerator records a generator's versions in order of first appearance.
 func (s *State) registerGenerator(c *RegisterGenerator) Event {
 	g := c.Generator
-	if !loop.ValidName(g.Name) {
+	if !sample.ValidName(g.Name) {
 		return *refuseName("generator.name", g.Name)
 	}
 	if g.Version == "" || len(g.Version) > maxVersionLength {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/decide"
 )
 
 // putSpaceDocument stores the space with a version number that the state must ignore.
@@ -71,7 +72,7 @@ func TestASpaceNeedsAValidAndDistinctName(t *testing.T) {
 func TestOnlyAChangeOfAPolicyCreatesAVersion(t *testing.T) {
 	s := New("cluster")
 	put := func(minimumRows int) PolicyPut {
-		policy := loop.Policy{Name: "plain", Floor: .5, MinimumRows: minimumRows}
+		policy := decide.Policy{Name: "plain", Floor: .5, MinimumRows: minimumRows}
 		return mustApply[PolicyPut](t, s, Command{PutPolicy: &PutPolicy{Policy: policy}})
 	}
 
@@ -94,7 +95,7 @@ func TestAPolicyVersionRecordsItsAuthorAndReason(t *testing.T) {
 }
 
 func TestAPolicyWithTooLongAReasonIsRejected(t *testing.T) {
-	c := Command{PutPolicy: &PutPolicy{Policy: loop.Policy{Name: "p"}, Reason: tooLongReason}}
+	c := Command{PutPolicy: &PutPolicy{Policy: decide.Policy{Name: "p"}, Reason: tooLongReason}}
 
 	wantRefused(t, prepared(t, 12, 3, 3), Invalid, c)
 }
@@ -120,7 +121,7 @@ func TestADelayedSpaceCannotUndoANewerVersion(t *testing.T) {
 func TestADelayedPolicyCannotUndoANewerVersion(t *testing.T) {
 	s := prepared(t, 12, 3, 3)
 	put := func(owner string, next int) Command {
-		policy := loop.Policy{Name: "plain", Owner: owner, Strategy: loop.StrategyUniform}
+		policy := decide.Policy{Name: "plain", Owner: owner, Strategy: decide.StrategyUniform}
 		return Command{PutPolicy: &PutPolicy{Policy: policy, Next: next}}
 	}
 	wantEqual(t, "version", mustApply[PolicyPut](t, s, put("bob", 2)).Version, 2)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 func deletion(kind DeletionKind, name string, rows ...DeletedRows) Command {
@@ -72,7 +73,7 @@ func TestErasingAnUncheckedUnitMakesItsDeliveriesStaleAndCostsNoAttemptC35(t *te
 
 	for _, s := range andRestored(t, s) {
 		wantEqual(t, "status of the erased unit", s.ClassifyUnit(unit(0, 4)), loop.Standing{Duplicate: 1, Stale: 3})
-		k := s.component("c", 1, loop.Train, 0)
+		k := s.component("c", 1, sample.Train, 0)
 		wantEqual(t, "open indices", k.open.count, 3)
 		wantEqual(t, "attempt", k.attempt(1), 3)
 		wantEqual(t, "refunded attempts", k.refunded.get(1), 3)

@@ -9,6 +9,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // drawNames draws sorted names whose indices cross the boundaries of a set's words and leaves.
@@ -103,7 +104,7 @@ func publishRounds(t *testing.T, s *State, first, last, window int) {
 		accept(delivered(unitOf(round, 0, 0, 0, 2)))
 
 		c := publish(s, "c", round)
-		c.Publish.Selection = s.Select("c", loop.Train, round-window+1, round)
+		c.Publish.Selection = s.Select("c", sample.Train, round-window+1, round)
 		c.Publish.Manifest.Rows = int64(Count(c.Publish.Selection))
 		s.Snapshot().ShareSelection(c.Publish)
 		wantEqual(t, "components in the command", len(c.Publish.Selection), 1)
@@ -151,7 +152,7 @@ func TestVersionsOfASlidingWindowKeepTheirOwnRounds(t *testing.T) {
 	publishRounds(t, s, 1, 20, window)
 
 	for _, v := range restored(t, s).DatasetVersions("c") {
-		want := s.Select("c", loop.Train, v.Version-window+1, v.Version)
+		want := s.Select("c", sample.Train, v.Version-window+1, v.Version)
 		wantSlice(t, "selected rounds", lists.Map(v.Selection, roundNumber), lists.Map(want, roundNumber))
 	}
 }

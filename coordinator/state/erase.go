@@ -5,6 +5,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Erasure records which samples of a dataset version are gone, and why (C35).
@@ -79,7 +80,7 @@ func (s *State) planErase(c *Delete, d *Deletion) *Refused {
 	}
 
 	d.External = true
-	return s.checkAddresses(c.Addresses, loop.MaxSampleBytes)
+	return s.checkAddresses(c.Addresses, sample.MaxSampleBytes)
 }
 
 // checkAddresses rejects an address that is not that of whole tar entries of at most limit bytes.

@@ -8,8 +8,8 @@ import (
 
 	"hone/internal/errcode"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/sample"
 )
 
 // The limits of an experiment. The control counts as an arm.
@@ -138,9 +138,9 @@ type RecordVerdicts struct {
 
 func (c *PutExperiment) check() *Refused {
 	switch {
-	case !loop.ValidName(c.Name):
+	case !sample.ValidName(c.Name):
 		return refuseName("name", c.Name)
-	case c.Project != "" && !loop.ValidName(c.Project):
+	case c.Project != "" && !sample.ValidName(c.Project):
 		return refuseName("project", c.Project)
 	case c.Seeds < 1 || c.Seeds > maxExperimentSeeds:
 		return refused(Invalid, "seeds", "%d; 1 to %d are allowed", c.Seeds, maxExperimentSeeds)
@@ -152,7 +152,7 @@ func (c *PutExperiment) check() *Refused {
 		if !arms.ValidName(arm) {
 			return refuseName("arms", arm)
 		}
-		if longest := arms.Campaign(c.Name, arm, c.Seeds-1); !loop.ValidName(longest) {
+		if longest := arms.Campaign(c.Name, arm, c.Seeds-1); !sample.ValidName(longest) {
 			return refuseName("name", longest).remedy("shorten the name of the experiment or of the arm")
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // armCampaign returns a campaign of one round, with a model line of its own name.
@@ -172,7 +173,7 @@ func TestAFurtherSeedKeepsTheRulesOfItsArmsFirstRound(t *testing.T) {
 		wantEqual(t, campaign+" accumulates", s.Rules(campaign).Accumulate, want)
 		wantEqual(t, campaign+" follows failures", s.Rules(campaign).FollowFailures, want)
 		wantEqual(t, campaign+" protects labels", s.Rules(campaign).ProtectLabels, want)
-		wantEqual(t, campaign+" has a later revision", s.Rules(campaign).Revision > loop.MainEffects, want)
+		wantEqual(t, campaign+" has a later revision", s.Rules(campaign).Revision > space.MainEffects, want)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/space"
 )
 
 // ExperimentView is an experiment's record, with what follows from its campaigns and their models. Its Verdicts are
@@ -26,7 +27,7 @@ type ExperimentView struct {
 	// Comparisons is the number of arms that share the rate of false conclusions. Deleted ones still count.
 	Comparisons int
 	// Tasks define the criterion. The slice is shared and must not be modified.
-	Tasks []loop.Task
+	Tasks []space.Task
 	// Inputs is a fingerprint of what the verdicts depend on, or 0 if no seed is finished.
 	Inputs uint64
 }

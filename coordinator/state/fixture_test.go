@@ -9,6 +9,10 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // Unless a helper takes a name, it uses the space "lab", the policy "plain", the campaign "c" and the model line "net".
@@ -168,7 +172,7 @@ func unique(prefix string) string {
 func testSpace(name string) loop.Space {
 	light := loop.Factor{
 		Name:   "light",
-		Kind:   loop.Categorical,
+		Kind:   space.Categorical,
 		Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "high", Target: .75}},
 	}
 	return loop.Space{Name: name, Factors: []loop.Factor{light}}
@@ -199,10 +203,10 @@ func testRound(campaign string, number int, quotas ...uint64) loop.Round {
 		Seed:          7,
 		SpaceVersion:  1,
 		PolicyVersion: 1,
-		Strategy:      loop.StrategyUniform,
+		Strategy:      decide.StrategyUniform,
 	}
 	for i, quota := range quotas {
-		r.Components = append(r.Components, loop.Component{Number: i, Over: loop.OverBase, Quota: quota})
+		r.Components = append(r.Components, space.Component{Number: i, Over: space.OverBase, Quota: quota})
 	}
 	return r
 }
@@ -233,7 +237,7 @@ func sampleName(index, attempt int) loop.Name {
 
 // preparation returns the commands that create the space, the policy and the given campaigns.
 func preparation(campaigns ...loop.Campaign) []Command {
-	policy := loop.Policy{Name: "plain", Strategy: loop.StrategyUniform}
+	policy := decide.Policy{Name: "plain", Strategy: decide.StrategyUniform}
 	commands := []Command{
 		{PutSpace: &PutSpace{Space: testSpace("lab"), Document: "name: lab"}},
 		{PutPolicy: &PutPolicy{Policy: policy, Document: "name: plain"}},
@@ -252,7 +256,7 @@ func putSpace(name, owner string) Command {
 
 func putPolicy(name string, floor float64) Command {
 	return Command{PutPolicy: &PutPolicy{
-		Policy:   loop.Policy{Name: name, Strategy: loop.StrategyUniform, Floor: floor},
+		Policy:   decide.Policy{Name: name, Strategy: decide.StrategyUniform, Floor: floor},
 		Document: "name: " + name,
 		Author:   "bob",
 		Reason:   "night shift",
@@ -347,7 +351,7 @@ func publish(s *State, name string, version int) Command {
 }
 
 func publishAsOf(s *State, name string, version int, sequence uint64) Command {
-	selection := s.Select("c", loop.Train, 1, 100)
+	selection := s.Select("c", sample.Train, 1, 100)
 	rows := int(Count(selection))
 	content := fmt.Sprint(name, version, sequence)
 	return Command{Publish: &Publish{
@@ -369,8 +373,8 @@ func importOf(name string, latest int, content string, rows ...int) Command {
 		Name:           name,
 		ExpectedLatest: latest,
 		Space:          "lab",
-		Domain:         loop.Evaluation,
-		Origin:         loop.Real,
+		Domain:         sample.Evaluation,
+		Origin:         evidence.Real,
 		Content:        digestOf(content),
 	}
 	total := 0
@@ -444,7 +448,7 @@ func partAt(t failer, s *State, reference uint64) loop.Part {
 }
 
 // openUnits returns up to limit units of the open indices of the first round's first component.
-func openUnits(s *State, limit int) []loop.Unit { return s.OpenRuns("c", 1, loop.Train, 0, 0, limit) }
+func openUnits(s *State, limit int) []loop.Unit { return s.OpenRuns("c", 1, sample.Train, 0, 0, limit) }
 
 func nextUnit(s *State) loop.Unit { return openUnits(s, 1)[0] }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -122,7 +123,7 @@ func seedStates(f *testing.F) []*State {
 	scattered := prepared(f, 1<<20, 1, 3)
 	mustApply[RoundOpened](f, scattered, firstRound(1<<20, 1<<17))
 	for i := range 1 << 14 {
-		scattered.component("c", 1, loop.Train, 0).commit(uint64(i * i % 131071))
+		scattered.component("c", 1, sample.Train, 0).commit(uint64(i * i % 131071))
 	}
 	return []*State{New("cluster"), prepared(f, 3, 1, 1), populated(f), upgraded, scattered}
 }

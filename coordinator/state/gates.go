@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // maxGates bounds the gates of a campaign: the quality checks that each of its samples must pass.
@@ -127,7 +128,7 @@ func checkGates(gates []string) *Refused {
 		return refused(Invalid, "gates", "%d gates; at most %d are allowed", len(gates), maxGates)
 	}
 	for i, name := range gates {
-		if !loop.ValidName(name) || slices.Contains(gates[:i], name) {
+		if !sample.ValidName(name) || slices.Contains(gates[:i], name) {
 			return refused(Invalid, element("gates", i), "%q is no name, or is there twice", name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // To halt a campaign is to pause it automatically, because its gates reject everything. The cause is then usually a
@@ -73,9 +74,9 @@ func (s *State) reject(comp *component, d *Delivered, r *Rejected) {
 	c := s.campaigns[d.Unit.Campaign]
 	name := d.Unit.Name(int(r.Offset))
 
-	// A refund needs a next attempt, and no sample name has one beyond loop.MaxAttempt.
+	// A refund needs a next attempt, and no sample name has one beyond sample.MaxAttempt.
 	suspectWorker := d.Doubted
-	if (c.steered.Halt || suspectWorker) && name.Attempt < loop.MaxAttempt {
+	if (c.steered.Halt || suspectWorker) && name.Attempt < sample.MaxAttempt {
 		refunded := comp.refunded.get(name.Index) + 1
 		if c.steered.Halt {
 			refunded = name.Attempt + 1 // refund all earlier attempts too
@@ -180,7 +181,7 @@ func (c *campaign) emptyVersionReason(verb string) (reason string, affected comp
 	}
 
 	var empty [3]bool // by domain
-	for _, domain := range [...]loop.Domain{loop.Evaluation, loop.Train} {
+	for _, domain := range [...]sample.Domain{sample.Evaluation, sample.Train} {
 		if domainReason := c.emptyDomainReason(domain, verb); domainReason != "" {
 			empty[domain] = true
 			reason = fmt.Sprintf("no %s sample of round %d has passed: %s", domain, len(c.rounds), domainReason)
@@ -193,8 +194,8 @@ func (c *campaign) emptyVersionReason(verb string) (reason string, affected comp
 
 // inLatestVersion reports whether a round's samples belong to the latest round's dataset version. A training version
 // includes all rounds from the campaign's datasetStart on; an evaluation version only its own.
-func (c *campaign) inLatestVersion(round int, domain loop.Domain) bool {
-	if domain == loop.Train {
+func (c *campaign) inLatestVersion(round int, domain sample.Domain) bool {
+	if domain == sample.Train {
 		return round >= c.datasetStart(len(c.rounds))
 	}
 	return round == len(c.rounds)
@@ -202,7 +203,7 @@ func (c *campaign) inLatestVersion(round int, domain loop.Domain) bool {
 
 // emptyDomainReason returns the gates' most frequent reason for abandoning the samples of a domain's latest version. It
 // is empty if the version has a sample or an open index, or if no gate is the cause.
-func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (reason string) {
+func (c *campaign) emptyDomainReason(domain sample.Domain, verb string) (reason string) {
 	largest := uint64(0)
 	for n, r := range c.rounds {
 		for _, comp := range r.components {
@@ -242,7 +243,7 @@ func (k *component) refundAttempts(maxAttempts int) {
 
 		for index := range group.indices.all() {
 			// Continue after the index's last attempt, so that no sample name is reused (C5).
-			next := min(maxAttempts+k.refunded.get(index), loop.MaxAttempt)
+			next := min(maxAttempts+k.refunded.get(index), sample.MaxAttempt)
 			invariant(k.abandoned.remove(index) && k.open.add(index), "index %d is open again but was not abandoned",
 				index)
 			k.setAttempt(index, 0, next)

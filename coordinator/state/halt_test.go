@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // withHalting is withOpenRound in a cluster that halts campaigns.
@@ -66,7 +67,7 @@ var haltCases = []struct {
 // rejected while the campaign is halted.
 func haltTwice(t *testing.T, s *State, samples uint64, check func(rejections int, halted Halted)) {
 	t.Helper()
-	inFlight := s.OpenRuns("c", 1, loop.Train, 0, samples-4, 1)[0]
+	inFlight := s.OpenRuns("c", 1, sample.Train, 0, samples-4, 1)[0]
 	for range 2 {
 		check(rejectUntilHalted(t, s))
 

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 )
 
 // importDataset creates a dataset version from external samples. Their names use the dataset as the campaign, the
@@ -115,7 +117,7 @@ func allBelow(n uint64) (s Indices) {
 // checkImport rejects an import that is malformed, or does not fit the dataset's existing versions.
 func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	switch {
-	case !loop.ValidName(c.Name):
+	case !sample.ValidName(c.Name):
 		return refuseName("name", c.Name)
 	case len(versions) > 0 && versions[0].Import.Space != c.Space:
 		return refused(Conflict, "space", "dataset %q is of space %q", c.Name, versions[0].Import.Space).
@@ -125,9 +127,9 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 			nameTaken()
 	case c.Protected && len(c.Samples) > 0:
 		return refused(Invalid, "samples", "a protected dataset has no rows")
-	case c.Domain != loop.Train && c.Domain != loop.Evaluation:
+	case c.Domain != sample.Train && c.Domain != sample.Evaluation:
 		return refused(Invalid, "split", "%q; train and evaluation are allowed", c.Domain)
-	case c.Origin != loop.Real && c.Origin != loop.Synthetic:
+	case c.Origin != evidence.Real && c.Origin != evidence.Synthetic:
 		return refused(Invalid, "origin", "%q; real and synthetic are allowed", c.Origin)
 	case c.Content.IsZero():
 		return refused(Invalid, "content", "there is no digest")

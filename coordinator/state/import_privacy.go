@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // An owner's imports are private until the owner shares them (C39). The unit of privacy is the space, so the first
@@ -44,7 +44,7 @@ func (s *State) publicDatasets() map[string][]*DatasetVersion {
 }
 
 func (v *DatasetVersion) hasReadableRealData() bool {
-	return v.Import != nil && v.Import.Origin == loop.Real && !v.Protected()
+	return v.Import != nil && v.Import.Origin == evidence.Real && !v.Protected()
 }
 
 // PublicRealData returns the real datasets that every token can read because their space states no visibility, by space.

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 )
 
 // C10, C18, C20.
@@ -29,7 +31,7 @@ func TestAnImportAddsItsPartsAndItsVersionTogether(t *testing.T) {
 	v := datasetOf(t, s, "photos", 0)
 	wantEqual(t, "campaign", v.Campaign, "")
 	wantEqual(t, "split", v.Split, "evaluation")
-	wantEqual(t, "origin", v.Import.Origin, loop.Real)
+	wantEqual(t, "origin", v.Import.Origin, evidence.Real)
 	wantEqual(t, "space of the version", v.Import.Space, "lab")
 	wantEqual(t, "distinct packs", len(v.Packs), 2)
 	wantEqual(t, "selected components", len(v.Selection), 1)
@@ -109,7 +111,7 @@ func TestAnInvalidImportIsRejected(t *testing.T) {
 	for _, test := range []badEdit[Import]{
 		{"an invalid name", Invalid, func(c *Import) { c.Name = "1" }},
 		{"an unknown space", NotFound, func(c *Import) { c.Space = "none" }},
-		{"probes", Invalid, func(c *Import) { c.Domain = loop.Probe }},
+		{"probes", Invalid, func(c *Import) { c.Domain = sample.Probe }},
 		{"an unknown origin", Invalid, func(c *Import) { c.Origin = "made" }},
 		{"no content digest", Invalid, func(c *Import) { c.Content = loop.Digest{} }},
 		{"no samples", Invalid, func(c *Import) {

@@ -20,7 +20,7 @@ import (
 // Indices is an immutable set of indices. The zero value is empty.
 type Indices struct{ set set }
 
-// IndicesOf returns the set of the given indices, which must be below loop.MaxQuota.
+// IndicesOf returns the set of the given indices, which must be below sample.MaxQuota.
 func IndicesOf(indices ...uint64) (s Indices) {
 	for _, i := range indices {
 		s.set.add(i)

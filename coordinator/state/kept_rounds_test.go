@@ -9,6 +9,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // keeping returns a state whose campaign has rounds of two samples, and keeps some of them.
@@ -39,7 +40,7 @@ func playRounds(t *testing.T, s *State, count int) {
 
 func publishRange(s *State, name string, first, last int) Command {
 	c := publish(s, name, s.LastVersion(name)+1)
-	c.Publish.Selection = s.Select("c", loop.Train, first, last)
+	c.Publish.Selection = s.Select("c", sample.Train, first, last)
 	c.Publish.Manifest.Rows = int64(Count(c.Publish.Selection))
 	c.Publish.Packs = nil
 	return c

@@ -5,7 +5,7 @@ import (
 
 	"hone/api/queuename"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A queued request asks for the labels of examples of one version of an imported dataset. No job waits for it, and it
@@ -109,7 +109,7 @@ func (s *State) checkQueued(c *RequestLabels) *Refused {
 
 	for _, random := range []bool{false, true} {
 		name := queuename.Answers(dataset, random)
-		if !loop.ValidName(name) || s.checkOrigin(name, datasetOrigin{imported: true, answersOf: dataset}) != nil {
+		if !sample.ValidName(name) || s.checkOrigin(name, datasetOrigin{imported: true, answersOf: dataset}) != nil {
 			return refused(Conflict, "dataset", "its answers need the name %q, which is too long or taken", name).
 				remedy("import the examples under another name")
 		}

@@ -7,6 +7,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -41,7 +42,7 @@ func withRandom(c Command, random ...string) Command {
 func publishAnswers(s *State) Command {
 	answers := s.Answers("photos", false)
 	c := importOf(answers.Name, s.LastVersion(answers.Name), unique("answers"), len(answers.Examples))
-	c.Import.Domain = loop.Train
+	c.Import.Domain = sample.Train
 	c.Import.Content = answers.Content()
 	c.Import.AnswersOf = "photos"
 	c.Import.Packs = nil

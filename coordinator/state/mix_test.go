@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // withSources returns a state with the version c@1 of three samples and the imported training set photos@1 of five, and
@@ -15,7 +16,7 @@ func withSources(t *testing.T) (s *State, reference uint64) {
 	mustApply[Published](t, s, publish(s, "c", 1))
 
 	photos := importOf("photos", 0, "a", 5)
-	photos.Import.Domain = loop.Train
+	photos.Import.Domain = sample.Train
 	mustApply[Published](t, s, photos)
 	return s, reference
 }
@@ -24,7 +25,7 @@ func withSources(t *testing.T) (s *State, reference uint64) {
 func publishMix(s *State, version int) Command {
 	c := publish(s, "mixture", version)
 	p := c.Publish
-	photos := []Selected{{Round: 1, Domain: loop.Train, Indices: IndicesOf(1, 3)}}
+	photos := []Selected{{Round: 1, Domain: sample.Train, Indices: IndicesOf(1, 3)}}
 	p.Sources = []Source{
 		{Dataset: "c", Version: 1, Campaign: "c", Selection: p.Selection},
 		{Dataset: "photos", Version: 1, Selection: photos},
@@ -47,7 +48,7 @@ func withMix(t *testing.T) (s *State, reference uint64) {
 }
 
 func revokeImported(dataset string, index uint64) Command {
-	sample := ImportedSample{dataset, loop.Name{Round: 1, Domain: loop.Train, Index: index}}
+	sample := ImportedSample{dataset, loop.Name{Round: 1, Domain: sample.Train, Index: index}}
 	return Command{Revoke: &Revoke{Reason: "it shows a person", Imported: []ImportedSample{sample}}}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A model line is a model that a user trains repeatedly, and a version is one result of that training. Users post a
@@ -411,7 +412,7 @@ func (s *State) finishRank(c *FinishRank) Event {
 
 // checkModelVersion rejects a model whose line or version is malformed.
 func checkModelVersion(line, version string) *Refused {
-	if !loop.ValidName(line) {
+	if !sample.ValidName(line) {
 		return refuseName("model", line)
 	}
 	if version == "" || len(version) > maxVersionLength {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Node is the self-reported metadata of a cluster member.
@@ -31,7 +31,7 @@ const (
 
 func (n *Node) check() *Refused {
 	switch {
-	case !loop.ValidName(n.Name):
+	case !sample.ValidName(n.Name):
 		return refused(Invalid, "node", "%q is not a node's name", n.Name).
 			remedy("a letter, then up to 62 letters, digits, '_', '.' or '-'")
 	case n.Instance == "":

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A post is one client request with rows of outcomes, observations or scores. The server writes the rows of several
@@ -130,7 +131,7 @@ func (s *State) checkAppend(c *Append) *Refused {
 		case c.Observed && (p.Post.ModelLine != "" || p.Post.Version != ""):
 			return refused(Invalid, field+".model", "observations of model %s@%s", p.Post.ModelLine, p.Post.Version)
 		case c.Observed: // observations have no model to check
-		case !loop.ValidName(p.Post.ModelLine):
+		case !sample.ValidName(p.Post.ModelLine):
 			return refuseName(field+".model", p.Post.ModelLine)
 		case p.Post.Version == "" || len(p.Post.Version) > maxVersionLength:
 			return refuseLength(field+".version", p.Post.Version, maxVersionLength)

@@ -8,6 +8,9 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // This file draws the commands of the property tests. Most are what a leader would propose in the current state; some
@@ -69,7 +72,7 @@ func (m *machine) proposeRound(t *rapid.T) {
 	r.Notes = []string{fmt.Sprint("proposal ", m.proposed)}
 	r.PolicyVersion = current.PolicyVersion
 	if current.Canary > 0 {
-		r.Canary = &loop.CanaryArm{PolicyVersion: current.Canary}
+		r.Canary = &space.CanaryArm{PolicyVersion: current.Canary}
 	}
 	var reserve []uint64
 	for range r.Components {
@@ -105,7 +108,7 @@ func cutLastRound(rounds []Round, samples uint64) (cuts []uint64, undecided uint
 				cuts = append(cuts, k.Reserved)
 				quota = k.Reserved
 			}
-			if k.Domain == loop.Train {
+			if k.Domain == sample.Train {
 				undecided -= quota
 			}
 		}
@@ -127,7 +130,7 @@ func drawRound(t *rapid.T, c *loop.Campaign, number int, undecided uint64) loop.
 	first := drawUpTo(t, "first", budget)
 	r := testRound(c.Name, number, first, budget-first)
 	if quota := c.Evaluation.Target + c.Evaluation.Probe; quota > 0 {
-		evaluation := loop.Component{Domain: loop.Evaluation, Over: loop.OverTarget, Quota: quota}
+		evaluation := space.Component{Domain: sample.Evaluation, Over: space.OverTarget, Quota: quota}
 		r.Components = append(r.Components, evaluation)
 	}
 	return r
@@ -188,11 +191,11 @@ func (m *machine) proposeExtendCampaign(t *rapid.T) {
 func (m *machine) proposePolicy(t *rapid.T) {
 	name := drawOne(t, "policy", "plain", "bold")
 	next := len(m.state.PolicyVersions(name)) + drawInt(t, "ahead", 0, 1)
-	canary := drawOne[uint32](t, "canary", 0, 0, loop.LeastCanary, loop.MostCanary)
+	canary := drawOne[uint32](t, "canary", 0, 0, decide.LeastCanary, decide.MostCanary)
 	floor := float64(drawInt(t, "floor", 0, 2))
 
 	m.propose(Command{PutPolicy: &PutPolicy{
-		Policy:   loop.Policy{Name: name, Strategy: loop.StrategyUniform, Floor: floor},
+		Policy:   decide.Policy{Name: name, Strategy: decide.StrategyUniform, Floor: floor},
 		Document: "name: " + name,
 		Next:     next,
 		Author:   "ann",
@@ -332,11 +335,11 @@ func (m *machine) drawUnit(t *rapid.T) loop.Unit {
 	u := loop.Unit{
 		Campaign:  m.drawCampaignName(t),
 		Round:     drawInt(t, "round", 1, 3),
-		Domain:    loop.Train,
+		Domain:    sample.Train,
 		Component: drawInt(t, "component", 0, 2),
 	}
 	if u.Component == 2 {
-		u.Domain = loop.Evaluation
+		u.Domain = sample.Evaluation
 		u.Component = 0
 	}
 
@@ -405,7 +408,7 @@ func (m *machine) proposeVoidOutcomes(t *rapid.T) {
 
 func (m *machine) proposePublish(t *rapid.T) {
 	name := m.drawCampaignName(t)
-	selection := m.state.Select(name, loop.Train, 1, 3)
+	selection := m.state.Select(name, sample.Train, 1, 3)
 	rows := int(Count(selection))
 	latest := len(m.state.DatasetVersions(name))
 	content := fmt.Sprint("m", m.proposed)

@@ -9,6 +9,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file holds the invariants that the property tests check. In a failure, "got" is the state's value and "want" the
@@ -165,9 +166,9 @@ func (m *machine) checkCampaign(t *rapid.T, c loop.Campaign) {
 
 // checkRequest checks that a campaign accounts for all samples that were requested (I3).
 func checkRequest(t *rapid.T, got Campaign, want *modelCampaign) {
-	quotas := [3]uint64{loop.Train: got.Domains[loop.Train].Quota, loop.Evaluation: got.Domains[loop.Evaluation].Quota}
+	quotas := [3]uint64{sample.Train: got.Domains[sample.Train].Quota, sample.Evaluation: got.Domains[sample.Evaluation].Quota}
 	if got.State == Done || got.State == DoneShort {
-		wantEqual(t, "training quotas of a finished campaign (I3)", quotas[loop.Train], want.samples)
+		wantEqual(t, "training quotas of a finished campaign (I3)", quotas[sample.Train], want.samples)
 	}
 	if got.State == Closed {
 		wantEqual(t, "request of a closed campaign (I3)", got.Requested, quotas)
@@ -175,7 +176,7 @@ func checkRequest(t *rapid.T, got Campaign, want *modelCampaign) {
 		wantEqual(t, "samples given up without closing", got.GivenUp, [3]uint64{})
 	}
 
-	requested := [3]uint64{loop.Train: want.samples, loop.Evaluation: want.evaluation * uint64(want.rounds)}
+	requested := [3]uint64{sample.Train: want.samples, sample.Evaluation: want.evaluation * uint64(want.rounds)}
 	for domain := range requested {
 		wantEqual(t, "samples requested or given up", got.Requested[domain]+got.GivenUp[domain], requested[domain])
 	}

@@ -42,7 +42,7 @@ type Proposal struct {
 	EvidenceKey     string               `cbor:"8,keyasint,omitempty"`
 	Models          []loop.EvidenceModel `cbor:"9,keyasint,omitempty"`
 	// Changes lists how an amended proposal's mixture differs from its predecessor's. It is empty for other proposals.
-	Changes []loop.ShareChange `cbor:"10,keyasint,omitempty"`
+	Changes []space.ShareChange `cbor:"10,keyasint,omitempty"`
 	// Open is the command that approval applies; nil once the proposal is resolved. It is shared and must not be
 	// modified.
 	Open *OpenRound `cbor:"11,keyasint,omitempty"`

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // needingApproval returns a state whose campaign of 12 samples in 3 rounds needs approval for each round.
@@ -32,7 +34,7 @@ func proposeRound(t *testing.T, s *State, serial, number int, cuts []uint64, quo
 	current := campaignOf(t, s)
 	r := testRound("c", number, quotas...)
 	r.PolicyVersion = current.PolicyVersion
-	total := r.Quota(loop.Train)
+	total := r.Quota(sample.Train)
 	for i, quota := range quotas {
 		r.Components[i].Share = (1 << 32) * quota / total
 		if i > 0 {
@@ -44,7 +46,7 @@ func proposeRound(t *testing.T, s *State, serial, number int, cuts []uint64, quo
 	open.CampaignVersion = current.Version
 	open.PolicyVersion = current.PolicyVersion
 	open.EvidenceKey = object("evidence", 1, fmt.Sprint(serial), 1).Key
-	open.Budget = &loop.Budget{Campaign: "c", Number: number, Train: total}
+	open.Budget = &space.Budget{Campaign: "c", Number: number, Train: total}
 	return Command{ProposeRound: &ProposeRound{Open: *open, Serial: serial, Author: "hone"}}
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hone/internal/fault"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A dataset version is an immutable selection of committed samples (C26). The state holds the selection, as one index
@@ -111,7 +111,7 @@ func (s *State) expectedSamples(campaign string, version int) (n uint64) {
 	start := s.DatasetStart(campaign, version)
 	for i, round := range s.Rounds(campaign) {
 		for _, p := range round.Components {
-			if p.Domain == loop.Train && i+1 >= start {
+			if p.Domain == sample.Train && i+1 >= start {
 				n += p.Committed + p.Pending
 			}
 		}
@@ -162,7 +162,7 @@ func splitOf(selection []Selected) string {
 
 // checkPublish validates a new version. latest is the dataset's highest version number so far.
 func (s *State) checkPublish(c *Publish, latest int) *Refused {
-	if !loop.ValidName(c.Name) {
+	if !sample.ValidName(c.Name) {
 		return refuseName("name", c.Name)
 	}
 	if r := checkAuthorAndReason(c.Owner, c.Reason); r != nil {

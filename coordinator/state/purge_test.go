@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -88,7 +89,7 @@ func (m *retentionMachine) importVersion(t *rapid.T) {
 func (m *retentionMachine) eraseSample(t *rapid.T) {
 	number, v := m.drawVersion(t)
 	row := rapid.Uint64Max(rowsPerVersion-1).Draw(t, "row")
-	name := loop.Name{Domain: loop.Evaluation, Round: number, Index: row}
+	name := loop.Name{Domain: sample.Evaluation, Round: number, Index: row}
 	c := deletion(DeleteSamples, "", DeletedRows{Reference: v.reference, Rows: IndicesOf(row)})
 	c.Delete.Published = m.last
 	c.Delete.Erased = []ErasedRows{{DatasetName{"photos", number}, IndicesOf(row)}}

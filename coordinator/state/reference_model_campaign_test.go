@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file is the part of the reference model for campaigns, rounds and proposals.
@@ -61,7 +62,7 @@ type modelRound struct {
 }
 
 type modelComponent struct {
-	domain          loop.Domain
+	domain          sample.Domain
 	number          int
 	quota, reserved uint64
 	rejected        int
@@ -123,7 +124,7 @@ func componentsOf(rounds []*modelRound) (all []*modelComponent) {
 }
 
 // indicesOf returns the rounds' indices below their quotas, in the given domains.
-func indicesOf(rounds []*modelRound, domains ...loop.Domain) (all []*modelIndex) {
+func indicesOf(rounds []*modelRound, domains ...sample.Domain) (all []*modelIndex) {
 	for _, k := range componentsOf(rounds) {
 		if slices.Contains(domains, k.domain) {
 			for i := range k.quota {
@@ -135,10 +136,10 @@ func indicesOf(rounds []*modelRound, domains ...loop.Domain) (all []*modelIndex)
 }
 
 func (c *modelCampaign) allIndices() []*modelIndex {
-	return indicesOf(c.opened, loop.Train, loop.Evaluation, loop.Probe)
+	return indicesOf(c.opened, sample.Train, sample.Evaluation, sample.Probe)
 }
 
-func trainingQuota(rounds []*modelRound) uint64 { return uint64(len(indicesOf(rounds, loop.Train))) }
+func trainingQuota(rounds []*modelRound) uint64 { return uint64(len(indicesOf(rounds, sample.Train))) }
 
 // hasUnchecked reports whether a committed sample awaits the check for duplicates.
 func (c *modelCampaign) hasUnchecked() bool {
@@ -367,20 +368,20 @@ func (m *referenceModel) canOpen(o *OpenRound) bool {
 		return false
 	}
 
-	training := o.Round.Quota(loop.Train)
+	training := o.Round.Quota(sample.Train)
 	if number > 1 {
 		training += trainingQuota(c.opened[:number-2])
 		for i, k := range c.opened[number-2].components {
 			if i >= len(o.Cuts) || o.Cuts[i] != k.reserved {
 				return false
 			}
-			if k.domain == loop.Train {
+			if k.domain == sample.Train {
 				training += o.Cuts[i]
 			}
 		}
 	}
 
-	withinRequest := training <= c.samples && o.Round.Quota(loop.Evaluation) <= c.evaluation
+	withinRequest := training <= c.samples && o.Round.Quota(sample.Evaluation) <= c.evaluation
 	endsShort := number == c.rounds && training < c.samples
 	return withinRequest && !endsShort
 }

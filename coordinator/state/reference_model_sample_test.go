@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file is the part of the reference model for commits, halts and the ways in which samples are withdrawn.
@@ -167,8 +168,8 @@ func (c *modelCampaign) haltIfEmpty() (halted bool) {
 		return false
 	}
 
-	training := indicesOf(c.opened, loop.Train)
-	evaluation := indicesOf(c.opened[len(c.opened)-1:], loop.Evaluation)
+	training := indicesOf(c.opened, sample.Train)
+	evaluation := indicesOf(c.opened[len(c.opened)-1:], sample.Evaluation)
 	for _, version := range [][]*modelIndex{training, evaluation} {
 		if slices.ContainsFunc(version, func(x *modelIndex) bool { return !x.abandoned }) {
 			continue

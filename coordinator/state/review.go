@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // In a review, a person gives a verdict on samples of a campaign (C32). A verdict other than acceptance withdraws a
@@ -111,7 +112,7 @@ func (s *State) PendingReplacements(campaign string, first, last int) uint64 {
 		}
 
 		_, published := s.Dataset(loop.EvaluationSet(campaign), name.Round)
-		if published || name.Domain != loop.Evaluation {
+		if published || name.Domain != sample.Evaluation {
 			name.Attempt = 0 // count an index once, however many of its attempts were withdrawn
 			open[name] = true
 		}

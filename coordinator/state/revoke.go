@@ -8,6 +8,7 @@ import (
 	"hone/internal/fault"
 	"hone/internal/lists"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // To revoke, or withdraw, a committed sample takes three steps (C13): its index is reopened at the next attempt, so
@@ -113,7 +114,7 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 			continue
 		}
 		seen[id] = true
-		if revoked.Name.Attempt >= loop.MaxAttempt {
+		if revoked.Name.Attempt >= loopsample.MaxAttempt {
 			return nil, nil, refused(Invalid, field, "attempt %d is the last there can be", revoked.Name.Attempt)
 		}
 
@@ -268,7 +269,7 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 
 	for _, set := range []string{campaign, loop.EvaluationSet(campaign)} {
 		name := RevisedSet(set)
-		if !loop.ValidName(name) || s.checkOrigin(name, datasetOrigin{campaign: campaign}) != nil {
+		if !loopsample.ValidName(name) || s.checkOrigin(name, datasetOrigin{campaign: campaign}) != nil {
 			continue
 		}
 
@@ -278,7 +279,7 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 			}
 
 			lacksSamples := set == campaign &&
-				Count(s.selected(campaign, loop.Train, c.datasetStart(v.Version), v.Version)) > v.Samples
+				Count(s.selected(campaign, loopsample.Train, c.datasetStart(v.Version), v.Version)) > v.Samples
 			replaced := func(x Selected) bool {
 				comp := s.component(campaign, x.Round, x.Domain, x.Component)
 				return comp != nil && x.Indices.set.intersectionCount(&comp.committed) > 0

@@ -7,6 +7,8 @@ import (
 	"hone/internal/fault"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // round is a decided round and the progress of its components.
@@ -39,7 +41,7 @@ func (c *campaign) mutableRound(n int) *round {
 }
 
 // find returns the position of a component, or -1.
-func (r *round) find(domain loop.Domain, number int) int {
+func (r *round) find(domain sample.Domain, number int) int {
 	for i, comp := range r.components {
 		if comp.domain == domain && comp.number == number {
 			return i
@@ -59,7 +61,7 @@ func (r *round) mutableComponent(i int) *component {
 }
 
 // component returns a read-only component of round n, or nil. number is its position among those of its domain.
-func (s *State) component(campaign string, n int, domain loop.Domain, number int) *component {
+func (s *State) component(campaign string, n int, domain sample.Domain, number int) *component {
 	c := s.campaigns[campaign]
 	if c == nil {
 		return nil
@@ -81,7 +83,7 @@ func (s *State) componentOf(campaign string, sample loop.Name) *component {
 }
 
 // mutableComponent returns a component for modification (copy-on-write), or nil.
-func (s *State) mutableComponent(campaign string, n int, domain loop.Domain, number int) *component {
+func (s *State) mutableComponent(campaign string, n int, domain sample.Domain, number int) *component {
 	if s.component(campaign, n, domain, number) == nil {
 		return nil
 	}
@@ -255,13 +257,13 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 }
 
 // checkComponents rejects components that are misnumbered, or whose domain or quota is out of range.
-func checkComponents(components []loop.Component) *Refused {
+func checkComponents(components []space.Component) *Refused {
 	if len(components) == 0 {
 		return refused(Invalid, "round.components", "a round has at least one component")
 	}
 
 	// The components are ordered by domain, and numbered from 0 within each.
-	domain := loop.Train
+	domain := sample.Train
 	number := 0
 	for i := range components {
 		comp := &components[i]
@@ -274,10 +276,10 @@ func checkComponents(components []loop.Component) *Refused {
 		switch {
 		case comp.Domain != domain || comp.Number != number:
 			return refused(Invalid, field, "%s component %d is out of order", comp.Domain, comp.Number)
-		case comp.Domain > loop.Evaluation:
+		case comp.Domain > sample.Evaluation:
 			return refused(Invalid, field+".domain", "%d is not a domain", comp.Domain)
-		case comp.Quota >= loop.MaxQuota:
-			return refused(Invalid, field+".quota", "%d; at most %d are allowed", comp.Quota, loop.MaxQuota-1)
+		case comp.Quota >= sample.MaxQuota:
+			return refused(Invalid, field+".quota", "%d; at most %d are allowed", comp.Quota, sample.MaxQuota-1)
 		}
 		number++
 	}
@@ -293,7 +295,7 @@ func (c *campaign) checkBudget(o *OpenRound) *Refused {
 	for n, r := range c.rounds {
 		for i, comp := range r.components {
 			switch {
-			case comp.domain != loop.Train: // not counted
+			case comp.domain != sample.Train: // not counted
 			case n == len(c.rounds)-1:
 				train += o.Cuts[i]
 			default:
@@ -302,12 +304,12 @@ func (c *campaign) checkBudget(o *OpenRound) *Refused {
 		}
 	}
 
-	train += o.Round.Quota(loop.Train)
+	train += o.Round.Quota(sample.Train)
 	if train > c.spec.Samples || (o.Round.Number == c.spec.Rounds && train != c.spec.Samples) {
 		return refused(Invalid, "round", "with this round the quotas sum to %d training samples of %d requested",
 			train, c.spec.Samples)
 	}
-	if n := o.Round.Quota(loop.Evaluation); n > c.evaluationQuota() {
+	if n := o.Round.Quota(sample.Evaluation); n > c.evaluationQuota() {
 		return refused(Invalid, "round", "%d evaluation samples of %d requested", n, c.evaluationQuota())
 	}
 	return nil
@@ -368,7 +370,7 @@ func (s *State) Definition(campaign string, n int) (loop.Definition, bool) {
 func (s *State) EarlierSamples(campaign string, n int) (count uint64) {
 	for _, r := range s.campaigns[campaign].rounds[:n-1] {
 		for _, component := range r.decided.Round.Components {
-			if component.Domain == loop.Train {
+			if component.Domain == sample.Train {
 				count += component.Quota
 			}
 		}
@@ -379,7 +381,7 @@ func (s *State) EarlierSamples(campaign string, n int) (count uint64) {
 // OpenRuns returns up to limit leasable units of a component: runs of open indices, starting at from and below
 // reserved. Each run has a single attempt and at most the campaign's unit size. The cost is proportional to the result,
 // not to the number of committed indices.
-func (s *State) OpenRuns(campaign string, n int, domain loop.Domain, number int, from uint64, limit int) []loop.Unit {
+func (s *State) OpenRuns(campaign string, n int, domain sample.Domain, number int, from uint64, limit int) []loop.Unit {
 	comp := s.component(campaign, n, domain, number)
 	if comp == nil || from >= comp.reserved || limit <= 0 {
 		return nil

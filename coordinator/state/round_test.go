@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 func firstRoundOfTwoComponents() Command {
@@ -65,15 +67,15 @@ func TestAStaleOrInvalidRoundIsRejected(t *testing.T) {
 		{"a cut that is not the reservation", Stale, func(o *OpenRound) { o.Cuts = []uint64{2, 1} }},
 		{"more samples than requested", Invalid, func(o *OpenRound) { o.Round.Components[0].Quota = 7 }},
 		{"unrequested evaluation samples", Invalid, func(o *OpenRound) {
-			o.Round.Components = append(o.Round.Components, loop.Component{Domain: loop.Evaluation, Quota: 1})
+			o.Round.Components = append(o.Round.Components, space.Component{Domain: sample.Evaluation, Quota: 1})
 		}},
 		{"no components", Invalid, func(o *OpenRound) { o.Round.Components = nil }},
 		{"a misnumbered component", Invalid, func(o *OpenRound) { o.Round.Components[0].Number = 1 }},
 		{"domains out of order", Invalid, func(o *OpenRound) {
-			o.Round.Components = []loop.Component{{Domain: loop.Probe}, {Domain: loop.Train}}
+			o.Round.Components = []space.Component{{Domain: sample.Probe}, {Domain: sample.Train}}
 		}},
 		{"an unknown domain", Invalid, func(o *OpenRound) { o.Round.Components[0].Domain = 3 }},
-		{"a quota at the limit", Invalid, func(o *OpenRound) { o.Round.Components[0].Quota = loop.MaxQuota }},
+		{"a quota at the limit", Invalid, func(o *OpenRound) { o.Round.Components[0].Quota = sample.MaxQuota }},
 		{"too many reservations", Invalid, func(o *OpenRound) { o.FirstReserve = []uint64{1, 2} }},
 		{"a staging key as evidence", Invalid, func(o *OpenRound) { o.EvidenceKey = "staging/w/u/samples.tar" }},
 	} {
@@ -135,18 +137,18 @@ func TestARoundKeepsItsCanonicalBytesInTheLogAndInSnapshots(t *testing.T) {
 	for name, edit := range map[string]func(*loop.Round){
 		"nil slices": func(*loop.Round) {},
 		"empty slices": func(r *loop.Round) {
-			r.Base = []loop.Marginal{}
-			r.Target = []loop.Marginal{}
+			r.Base = []space.Marginal{}
+			r.Target = []space.Marginal{}
 			r.Notes = []string{}
 		},
 		"extreme values": func(r *loop.Round) {
-			r.Base = []loop.Marginal{{1 << 31, 1 << 32}, nil, {}}
+			r.Base = []space.Marginal{{1 << 31, 1 << 32}, nil, {}}
 			r.Step = 1.0 / 3
 			r.KL = 5e-324
 			r.FailureRate = math.MaxFloat64
 			r.Components[0].Slice = loop.Slice{{Factor: 0, Level: 1}}
-			r.Components[0].Reason = &loop.Reason{P: 1e-17, Sentence: "light=low fails \u2028 <often>"}
-			r.Memory.Slices = []loop.Remembered{{Slice: loop.Slice{}, Damping: .1}}
+			r.Components[0].Reason = &space.Reason{P: 1e-17, Sentence: "light=low fails \u2028 <often>"}
+			r.Memory.Slices = []space.Remembered{{Slice: loop.Slice{}, Damping: .1}}
 			r.Evidence[3] = 9
 		},
 	} {

@@ -8,7 +8,7 @@ import (
 	"hone/loop/space"
 )
 
-// Rules select the procedure that decides a round. The fields of [loop.Budget] describe them.
+// Rules select the procedure that decides a round. The fields of [space.Budget] describe them.
 type Rules struct {
 	// A campaign keeps these from its first round. A new rule should be a new Revision.
 	Revision                                  int
@@ -49,7 +49,7 @@ func (s *State) Rules(campaign string) Rules {
 		return rules
 	}
 
-	kept := cmp.Or(first.Budget, &loop.Budget{})
+	kept := cmp.Or(first.Budget, &space.Budget{})
 	rules.Accumulate = kept.Accumulate
 	rules.FollowFailures = kept.FollowFailures
 	rules.ProtectLabels = kept.ProtectLabels

@@ -15,6 +15,7 @@ import (
 	"hone/internal/fault"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A snapshot consists of snapshotMagic, one byte with the active encoding version (C25), frames and a checksum. A frame
@@ -75,7 +76,7 @@ func (f *Snapshot) Dataset(name string, version int) (DatasetVersion, bool) {
 }
 
 // Select is like [State.Select].
-func (f *Snapshot) Select(campaign string, domain loop.Domain, first, last int) []Selected {
+func (f *Snapshot) Select(campaign string, domain sample.Domain, first, last int) []Selected {
 	return f.state.selected(campaign, domain, first, last)
 }
 

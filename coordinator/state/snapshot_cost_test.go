@@ -13,6 +13,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // indexLayout is the arrangement of the committed indices among the reserved ones.
@@ -45,7 +46,7 @@ func largeState(t testing.TB, layout indexLayout, committed, keys, parts int) *S
 			words[i] = math.MaxUint64
 		}
 	}
-	k := s.component("c", 1, loop.Train, 0)
+	k := s.component("c", 1, sample.Train, 0)
 	k.committed = setOf(roaring.FromDense(words, true))
 	k.open.subtract(&k.committed)
 
@@ -70,14 +71,14 @@ func largestState(b *testing.B, layout indexLayout) *State {
 // typicalEntry reserves and commits 20 new units, commits 20 units among the older indices, and appends 20 posts.
 func typicalEntry(s *State, r *rand.Rand) Entry {
 	const units, unitSize, posts = 20, 50, 20
-	reserved := s.component("c", 1, loop.Train, 0).reserved
+	reserved := s.component("c", 1, sample.Train, 0).reserved
 
 	var generated []loop.Unit
 	for i := range units {
 		generated = append(generated, unit(int(reserved)+i*unitSize, unitSize))
 	}
 	for range units {
-		generated = append(generated, s.OpenRuns("c", 1, loop.Train, 0, r.Uint64N(reserved/2), 1)...)
+		generated = append(generated, s.OpenRuns("c", 1, sample.Train, 0, r.Uint64N(reserved/2), 1)...)
 	}
 
 	commands := []Command{extension(1, reserved+units*unitSize), delivered(generated...)}

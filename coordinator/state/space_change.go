@@ -15,7 +15,7 @@ import (
 type Restated struct {
 	Hold           loop.Slice         `cbor:"1,keyasint,omitempty"`
 	SettingsFor    loop.SettingsRules `cbor:"2,keyasint,omitempty"`
-	Pinned         []loop.Pinned      `cbor:"3,keyasint,omitempty"`
+	Pinned         []space.Pinned     `cbor:"3,keyasint,omitempty"`
 	Until          []loop.Until       `cbor:"4,keyasint,omitempty"`
 	QuotaBy        string             `cbor:"5,keyasint,omitempty"`
 	RetiredSamples string             `cbor:"6,keyasint,omitempty"`

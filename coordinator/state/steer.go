@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // To steer a campaign is to pause, resume or close it. Steering has a version of its own ([Steered.Version]), so that a
@@ -248,7 +249,7 @@ const SystemAuthor = "hone"
 func (c *campaign) decidedSamples() (samples uint64) {
 	for _, r := range c.rounds {
 		for _, comp := range r.components {
-			if comp.domain == loop.Train {
+			if comp.domain == sample.Train {
 				samples += comp.quota
 			}
 		}
@@ -337,8 +338,8 @@ func (s *State) checkExtension(c *campaign, e *ExtendCampaign) *Refused {
 			remedy("create another campaign")
 	case !(e.Money >= 0 && e.Money <= loop.MaxMoney): // also rejects NaN
 		return refused(Invalid, "money", "%v is not an amount", e.Money).remedy("above 0")
-	case e.Samples >= loop.MaxQuota:
-		return refused(Invalid, "samples", "%d samples; at most %d are allowed", e.Samples, loop.MaxQuota-1)
+	case e.Samples >= sample.MaxQuota:
+		return refused(Invalid, "samples", "%d samples; at most %d are allowed", e.Samples, sample.MaxQuota-1)
 	case e.Rounds < opened:
 		return refused(Conflict, "rounds", "%d rounds, but %d are decided already", e.Rounds, opened).
 			remedy("ask for more")

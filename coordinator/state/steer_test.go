@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
-func trainingSamples(n uint64) [3]uint64 { return [3]uint64{loop.Train: n} }
+func trainingSamples(n uint64) [3]uint64 { return [3]uint64{sample.Train: n} }
 
 func TestAPausedCampaignRemembersWhoPausedItFirst(t *testing.T) {
 	s := inFirstOfThreeRounds(t)
@@ -339,8 +341,8 @@ func TestAStaleOrInvalidExtensionOfACampaignIsRejected(t *testing.T) {
 		{"samples without a round", Conflict, extend(12, 1, 0)},
 		{"a round without samples", Invalid, extend(5, 3, 0)},
 		{"another campaign version", Stale, extend(20, 3, 2)},
-		{"too many samples", Invalid, extend(loop.MaxQuota, 3, 0)},
-		{"too many rounds", Invalid, extend(12, loop.MaxRounds+1, 0)},
+		{"too many samples", Invalid, extend(sample.MaxQuota, 3, 0)},
+		{"too many rounds", Invalid, extend(12, space.MaxRounds+1, 0)},
 		{"an unknown campaign", NotFound, Command{ExtendCampaign: &ExtendCampaign{Campaign: "none", Rounds: 1}}},
 		{"too long an author", Invalid, longAuthor},
 	})

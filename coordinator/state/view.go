@@ -1,10 +1,15 @@
 package state
 
-import "hone/loop"
+import (
+	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+)
 
 // This file declares the values that the getters of State return. Those with CBOR tags are also stored in snapshots.
 // The package comment defines the terms. A field At is a time in Unix microseconds, a Document is the source text of a
-// definition, and an array of length 3 is indexed by loop.Domain.
+// definition, and an array of length 3 is indexed by sample.Domain.
 
 // SpaceVersion is one version of a space. Space is shared and must not be
 // modified.
@@ -26,9 +31,9 @@ type SpaceVersion struct {
 // PolicyVersion is one version of a policy. Policy is shared and must not be
 // modified.
 type PolicyVersion struct {
-	Policy   *loop.Policy `cbor:"1,keyasint"`
-	Document string       `cbor:"2,keyasint"`
-	At       int64        `cbor:"3,keyasint"`
+	Policy   *decide.Policy `cbor:"1,keyasint"`
+	Document string         `cbor:"2,keyasint"`
+	At       int64          `cbor:"3,keyasint"`
 	// Author and Reason say who stored the version and why; both may be empty.
 	Author string `cbor:"4,keyasint,omitempty"`
 	Reason string `cbor:"5,keyasint,omitempty"`
@@ -175,7 +180,7 @@ type Counts struct {
 // reason of the last rejection.
 type Abandonment struct {
 	Round     int
-	Domain    loop.Domain
+	Domain    sample.Domain
 	Component int
 	Gate      string
 	Reason    string
@@ -199,7 +204,7 @@ type Round struct {
 
 // Progress is the progress of one component.
 type Progress struct {
-	Domain    loop.Domain
+	Domain    sample.Domain
 	Component int
 	Reserved  uint64
 	Counts
@@ -354,9 +359,9 @@ func (v *DatasetVersion) Reference() loop.Reference {
 
 // Imported describes the origin of an imported version, which has no campaign.
 type Imported struct {
-	Space   string      `cbor:"1,keyasint"`
-	Origin  loop.Origin `cbor:"2,keyasint"`
-	Content loop.Digest `cbor:"3,keyasint"`
+	Space   string          `cbor:"1,keyasint"`
+	Origin  evidence.Origin `cbor:"2,keyasint"`
+	Content loop.Digest     `cbor:"3,keyasint"`
 	// Protected means that the catalogue has no rows of the samples.
 	Protected bool `cbor:"4,keyasint,omitempty"`
 	// ExpiresAt is the end of the retention period in Unix microseconds, or 0.

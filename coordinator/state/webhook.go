@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Endpoint is where and how a webhook's messages are sent. URL and Secret are confidential: never log or show them.
@@ -53,7 +53,7 @@ func (s *State) putWebhook(c *PutWebhook) Event {
 	next := c.Endpoint
 	hook, exists := s.budgeting.webhooks[next.Name]
 	switch {
-	case !loop.ValidName(next.Name):
+	case !sample.ValidName(next.Name):
 		return *refuseName("name", next.Name)
 	case hook.Endpoint == next, !exists && next.URL == "": // it is stored already, or removed already
 		return Configured{Duplicate: true}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A worker can be kept from receiving leases in two ways. A user steers it: holds (cordons), drains or releases it
@@ -51,7 +51,7 @@ const maxSteeredWorkers = 1 << 14
 
 // steerWorker records the state that a user set for a worker, which need not be connected.
 func (s *State) steerWorker(c *SteerWorker) Event {
-	if !loop.ValidName(c.Worker) {
+	if !sample.ValidName(c.Worker) {
 		return *refused(Invalid, "worker", "%q is no worker's name", c.Worker)
 	}
 
@@ -132,7 +132,7 @@ const maxHolds = 1 << 12
 func (s *State) holdWorker(c *HoldWorker) Event {
 	// Exactly one of Generator and Gate must be set, so their concatenation is that one.
 	bothSet := c.Generator != "" && c.Gate != ""
-	if !loop.ValidName(c.Worker) || !loop.ValidName(c.Generator+c.Gate) || bothSet {
+	if !sample.ValidName(c.Worker) || !sample.ValidName(c.Generator+c.Gate) || bothSet {
 		return *refused(Invalid, "worker", "%q with generator %q is no worker that can be held", c.Worker, c.Generator)
 	}
 	if r := checkAuthorAndReason("", c.Reason); r != nil {

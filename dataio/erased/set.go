@@ -8,6 +8,7 @@ import (
 	"hone/api/erasure"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/annotation"
 	"hone/media/imageconvert"
 	"hone/media/imagefile"
@@ -52,7 +53,7 @@ func (s *Set) Has(members []loop.Member) bool {
 	if len(s.digests) == 0 || len(members) == 0 {
 		return false
 	}
-	if digest, err := loop.SampleDigest(members); err == nil && s.digests[digest] {
+	if digest, err := sample.SampleDigest(members); err == nil && s.digests[digest] {
 		return true
 	}
 	if main, hasImage := annotation.MainImage(members); hasImage {

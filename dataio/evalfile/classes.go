@@ -131,7 +131,7 @@ func (r *reading) classFactor(numbered []string, text string) (best *loop.Factor
 	most := 1
 	for i := range r.space.Factors {
 		factor := &r.space.Factors[i]
-		if factor.Kind == loop.Numeric {
+		if factor.Kind == space.Numeric {
 			continue
 		}
 

@@ -11,6 +11,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file reads the scores in a log of Inspect. Unlike Inspect, it counts a sample without a score as a failure.
@@ -80,7 +81,7 @@ func (r *reading) convertScores(ctx context.Context) error {
 }
 
 func (r *reading) isBetterLower(metric string) bool {
-	isLower := func(m loop.Metric) bool { return m.Name == metric && m.Better == loop.Lower }
+	isLower := func(m space.Metric) bool { return m.Name == metric && m.Better == space.Lower }
 	return metric == loop.MetricLoss || slices.ContainsFunc(r.Columns.Metrics, isLower)
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // cardFile is the dataset card, which dataset hubs display and from which Hugging Face `datasets` reads the column
@@ -46,7 +46,7 @@ func (e *Export) writeCard(d *Description) error {
 	}
 	if !e.target.hasFilePerSample() {
 		split := "train"
-		if d.Split == loop.Evaluation.String() {
+		if d.Split == sample.Evaluation.String() {
 			split = "test"
 		}
 		fmt.Fprintf(&card, configs, split, quoted(shards))

@@ -22,6 +22,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // Options configure an export's destination and layout.
@@ -206,7 +207,7 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 		return nil, fmt.Errorf("export %s@%d: %w", d.Name, d.Version, err)
 	}
 
-	isGenerated := d.Campaign != "" || d.Origin == string(loop.Synthetic) // a mix may have real examples
+	isGenerated := d.Campaign != "" || d.Origin == string(evidence.Synthetic) // a mix may have real examples
 	if o.Remote == nil && (!isGenerated || o.Validation != "") {
 		gitignore.All(destination.dir)
 		gitignore.All(destination.metadataDir)

@@ -17,6 +17,8 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // fakeServer is a fake server for one dataset version that can truncate its responses.
@@ -52,7 +54,7 @@ func newDir(t *testing.T) string {
 func newFakeServer(t *testing.T, n, later, size int) *fakeServer {
 	t.Helper()
 	s := &fakeServer{left: -1, samples: map[loop.Digest][]byte{}, header: api.RowsHeader{Hone: api.RowsFormat, Dataset: "loop@2", Samples: int64(n), Campaign: "loop",
-		Space: "lab@1", Factors: []api.RowFactor{{Name: "light", Kind: loop.Categorical}, {Name: "distance", Kind: loop.Numeric}, {Name: "colour", Kind: loop.Ordinal}}, Labels: []string{"visible"}}}
+		Space: "lab@1", Factors: []api.RowFactor{{Name: "light", Kind: space.Categorical}, {Name: "distance", Kind: space.Numeric}, {Name: "colour", Kind: space.Ordinal}}, Labels: []string{"visible"}}}
 	for i := range n {
 		members := []loop.Member{{Ext: "image.png", Bytes: bytes.Repeat([]byte{byte(i), byte(i >> 8), 'x'}, size)}, {Ext: "label.json", Bytes: fmt.Appendf(nil, `{"class":%d}`, i%3)}}
 		if i >= later {
@@ -92,7 +94,7 @@ func newFakeServer(t *testing.T, n, later, size int) *fakeServer {
 // replace gives a row's sample these members.
 func (s *fakeServer) replace(t *testing.T, row *api.Row, members []loop.Member) {
 	t.Helper()
-	entries, digest, err := loop.AppendSample(nil, row.Key, members)
+	entries, digest, err := sample.AppendSample(nil, row.Key, members)
 	if err != nil {
 		t.Fatal(err)
 	}

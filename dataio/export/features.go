@@ -12,7 +12,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/space"
 	"hone/media/imagefile"
 )
 
@@ -286,7 +286,7 @@ func metadataFeature(h *api.RowsHeader) *feature {
 	}
 
 	for _, f := range h.Factors {
-		if f.Kind == loop.Numeric {
+		if f.Kind == space.Numeric {
 			add("scenario", f.Name, float)
 			add("levels", f.Name, classFeature(h, f.Name))
 		} else {

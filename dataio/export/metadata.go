@@ -9,7 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 // metadataEncoder returns a function that encodes a sample's row with the same JSON fields for every sample of a
@@ -18,7 +18,7 @@ func metadataEncoder(h *api.RowsHeader) func(*api.Row) []byte {
 	factors := slices.Sorted(slices.Values(factorNames(h)))
 	labels := slices.Sorted(slices.Values(h.Labels))
 	numeric := lists.Filter(factors, func(name string) bool {
-		return slices.Contains(h.Factors, api.RowFactor{Name: name, Kind: loop.Numeric})
+		return slices.Contains(h.Factors, api.RowFactor{Name: name, Kind: space.Numeric})
 	})
 
 	// The object is appended by hand to a buffer that all calls share, because this runs once for each sample.

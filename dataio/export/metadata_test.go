@@ -9,12 +9,13 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Typed readers need every factor in every sample, numbers that are written like their type, and integers that fit in
 // 64 signed bits.
 func TestMetadata(t *testing.T) {
-	h := &api.RowsHeader{Factors: []api.RowFactor{{Name: "light", Kind: loop.Categorical}, {Name: "distance", Kind: loop.Numeric}}, Labels: []string{"visible"}}
+	h := &api.RowsHeader{Factors: []api.RowFactor{{Name: "light", Kind: space.Categorical}, {Name: "distance", Kind: space.Numeric}}, Labels: []string{"visible"}}
 	row := api.Row{Key: "r1-t0-i2-a0", Seed: math.MaxUint64 - 1}
 	row.Weight = 1
 
@@ -39,7 +40,7 @@ func TestMetadataMatchesReference(t *testing.T) {
 		name, text := rapid.SampledFrom([]string{"a", "a b", "b", "Z", "é", "<"}), rapid.OneOf(rapid.String(), rapid.StringMatching(`[ -~]{0,4}`))
 		h := &api.RowsHeader{Labels: rapid.SliceOfDistinct(name, rapid.ID).Draw(t, "labels"), Provenance: rapid.Bool().Draw(t, "provenance")}
 		for _, factor := range rapid.SliceOfDistinct(name, rapid.ID).Draw(t, "factors") {
-			h.Factors = append(h.Factors, api.RowFactor{Name: factor, Kind: rapid.SampledFrom([]loop.Kind{loop.Numeric, loop.Ordinal}).Draw(t, "kind")})
+			h.Factors = append(h.Factors, api.RowFactor{Name: factor, Kind: rapid.SampledFrom([]space.Kind{space.Numeric, space.Ordinal}).Draw(t, "kind")})
 		}
 
 		encode := metadataEncoder(h)
@@ -108,7 +109,7 @@ func newMetadata(h *api.RowsHeader, row *api.Row) *metadata {
 			value = jsonFloat(x)
 		}
 		m.Scenario[f.Name] = value
-		if f.Kind == loop.Numeric {
+		if f.Kind == space.Numeric {
 			m.Levels[f.Name] = known(row.Levels, f.Name)
 		}
 	}

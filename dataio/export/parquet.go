@@ -16,7 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
 	"hone/api"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 // parquetTable writes a shard as a Parquet table with one row per sample. Factor columns have the same names and types
@@ -223,7 +223,7 @@ func (e *Export) tableColumns() (out []column) {
 		case f.Type == "string" && len(h.Levels[name]) > 0:
 			var extraNames []string
 			if e.absentFactors[name] { // the factor does not apply to some samples
-				extraNames = []string{loop.AbsentName}
+				extraNames = []string{space.AbsentName}
 			}
 			f = classFeature(h, name, extraNames...)
 		}
@@ -324,7 +324,7 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 	// Each factor has a text column with its level. A numeric factor has two: NAME with the value, and NAME__level.
 	for _, f := range h.Factors {
 		name := f.Name
-		if f.Kind == loop.Numeric {
+		if f.Kind == space.Numeric {
 			name += "__level"
 			columns = append(columns,
 				valueColumn[*array.Float64Builder](f.Name, types.Float64, func(r *api.Row) (float64, bool) {
@@ -342,7 +342,7 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 			// A numeric factor's level is in r.Levels, and any other's is its value. A factor that does not apply to
 			// the sample has neither, and gets AbsentName.
 			level, _ := value.(string)
-			return cmp.Or(r.Levels[f.Name], level, loop.AbsentName), true
+			return cmp.Or(r.Levels[f.Name], level, space.AbsentName), true
 		}))
 	}
 

@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // tableRow is a row of a fakeServer's shard as Parquet has it.
@@ -94,7 +95,7 @@ func (r *tableRow) check(t *testing.T, n int, want *api.Row) {
 	if r.Mask != nil {
 		members = append(members, loop.Member{Ext: "mask.png", Bytes: r.Mask})
 	}
-	if d, err := loop.SampleDigest(members); err != nil || d != want.Digest {
+	if d, err := sample.SampleDigest(members); err != nil || d != want.Digest {
 		t.Errorf("row %d: its members hash to %s, %v", n, d, err)
 	}
 

@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 func TestASoundGetsTheClassOfItsScenario(t *testing.T) {
@@ -22,7 +23,7 @@ func TestASoundGetsTheClassOfItsScenario(t *testing.T) {
 		{"label", "light", "stop", "low", true},
 	} {
 		s := newFakeServer(t, 1, 1, 1)
-		s.header.Factors = append(s.header.Factors, api.RowFactor{Name: c.factor, Kind: loop.Categorical})
+		s.header.Factors = append(s.header.Factors, api.RowFactor{Name: c.factor, Kind: space.Categorical})
 		s.rows[0].Scenario[c.factor] = c.value
 		s.replace(t, &s.rows[0], []loop.Member{{Ext: "voice.wav", Bytes: []byte("v")}})
 		var warnings string

@@ -74,6 +74,6 @@ func (w *webDataset) add(row *api.Row, s *api.Sample) error {
 }
 
 func (w *webDataset) end() (Shard, error) {
-	_, err := w.out.Write(loop.AppendEnd(nil))
+	_, err := w.out.Write(sample.AppendEnd(nil))
 	return Shard{Features: w.features}, err
 }

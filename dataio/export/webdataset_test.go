@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -56,7 +57,7 @@ func TestWebDatasetGolden(t *testing.T) {
 			}
 
 			fmt.Fprintf(&seen, "   %s\n", content)
-			digest, err := loop.SampleDigest(members)
+			digest, err := sample.SampleDigest(members)
 			if err != nil || digest != s.rows[i].Digest || key != s.rows[i].Key {
 				t.Errorf("sample %d: key %s, digest %s, %v", i, key, digest, err)
 			}

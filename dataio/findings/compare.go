@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
-	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // Compare finds the slices in which the model is worse than a baseline. baseline has the baseline's error for each row:
 // 1 for a failure and 0 for a success, or a loss.
-func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
+func Compare(t *Table, baseline []float64, search evidence.Search) (Result, error) {
 	// Screen excludes the columns that are unfit for searching, except those that are Requested. result.Searched has
 	// the rows with the remaining columns.
 	result, leaks := t.Screen()
@@ -44,7 +44,7 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
 	result.Survey.Loss = isLoss(t.Rows.Error) || isLoss(baseline)
 
 	for _, regression := range comparison.Regressions {
-		finding := t.finding(result.Searched.Space, loop.Finding{
+		finding := t.finding(result.Searched.Space, evidence.Finding{
 			Slice:     regression.Slice,
 			Rows:      regression.Rows,
 			Effective: regression.Effective,
@@ -86,7 +86,7 @@ func (result *Result) Overall() string {
 }
 
 // describePaired compares the errors of the model and the baseline on the same rows, in a sentence without its subject.
-func describePaired(p loop.Paired, loss bool) string {
+func describePaired(p evidence.Paired, loss bool) string {
 	rates := fmt.Sprintf("fails in %s of %d rows, the baseline in %s",
 		humanize.Percent(p.Error), p.Rows, humanize.Percent(p.Baseline))
 	if loss {

@@ -9,14 +9,15 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
+	"hone/loop/space"
 )
 
 // Table is a table of evaluations whose columns are encoded as the levels of factors.
 type Table struct {
 	// Rows are the rows whose error is known.
-	Rows *loop.Rows
+	Rows *evidence.Rows
 	// All has every row, with error 1 where the real error is missing or not finite. It is nil if there is no such row.
-	All *loop.Rows
+	All *evidence.Rows
 	// Requested reports whether the user named a column as a factor. Such a column is never excluded.
 	Requested func(column string) bool
 	// Describe formats a slice as text, and Condition as SQL. The space may lack some of the table's factors.
@@ -40,13 +41,13 @@ const (
 
 // Finding is a slice to report.
 type Finding struct {
-	loop.Finding
+	evidence.Finding
 	Kind Kind
 	// Space is the space that Slice refers to. Name describes the slice, and SQL selects its rows.
 	Space     *loop.Space
 	Name, SQL string
 	// Paired is set for a regression.
-	Paired *loop.Paired
+	Paired *evidence.Paired
 }
 
 // Result holds all findings for a table.
@@ -54,12 +55,12 @@ type Result struct {
 	// Findings are likely to replicate on new rows. Uncertain findings also pass the test, but may not replicate.
 	Findings, Uncertain []Finding
 	// Searched has the rows restricted to the searchable factors, and Survey is the result of searching them.
-	Searched *loop.Rows
-	Survey   loop.Survey
+	Searched *evidence.Rows
+	Survey   evidence.Survey
 	// LeftOut lists the factors that were neither searched nor reported.
 	LeftOut []LeftOut
 	// Comparison is set by [Compare].
-	Comparison *loop.Comparison
+	Comparison *evidence.Comparison
 }
 
 // LeftOut is a column that did not become a factor, or was not searched, with the reason.
@@ -73,7 +74,7 @@ type LeftOut struct {
 // Screen excludes the factors that are unfit for searching. It returns a Result without findings, and the possible
 // leaks that the search must report. A leak is a set of columns that explains nearly all errors, and may therefore be
 // a by-product of the outcome.
-func (t *Table) Screen() (Result, []loop.Leak) {
+func (t *Table) Screen() (Result, []evidence.Leak) {
 	// unfit maps the index of a factor to the reason for excluding it.
 	unfit, redundant, leaks := evidence.ScreenFactors(t.Rows)
 	for factor := range unfit {
@@ -83,7 +84,7 @@ func (t *Table) Screen() (Result, []loop.Leak) {
 	}
 
 	// A leak whose columns were all requested is searched like any other, and needs no report of its own.
-	leaks = slices.DeleteFunc(leaks, func(leak loop.Leak) bool {
+	leaks = slices.DeleteFunc(leaks, func(leak evidence.Leak) bool {
 		return !slices.ContainsFunc(leak.Factors, func(factor int) bool { return unfit[factor] != "" })
 	})
 	result := Result{Searched: t.Rows.Without(unfit)}
@@ -104,7 +105,7 @@ func (t *Table) Screen() (Result, []loop.Leak) {
 // Search finds the failing slices of a table. It lists, in this order: the slices of possible leaks (see
 // [Table.Screen]), the slices of the other factors, further slices among the rows outside the leaks' slices, and the
 // slices in which the error is often unknown.
-func Search(t *Table, search loop.Search) (Result, error) {
+func Search(t *Table, search evidence.Search) (Result, error) {
 	result, leaks := t.Screen()
 	outside, err := result.reportLeaks(t, leaks, search)
 	if err != nil {
@@ -144,8 +145,8 @@ func Search(t *Table, search loop.Search) (Result, error) {
 // searchAndAppend runs slice discovery on rows and appends the slices that are not yet listed. onNew, if not nil,
 // is called with each of them first, and may change it.
 func (result *Result) searchAndAppend(
-	t *Table, rows *loop.Rows, search loop.Search, kind Kind, onNew func(*Finding),
-) (loop.Survey, error) {
+	t *Table, rows *evidence.Rows, search evidence.Search, kind Kind, onNew func(*Finding),
+) (evidence.Survey, error) {
 	rows.Listed = len(result.Findings) // sentences refer to other findings by number, and these come before
 	survey, err := rows.Survey(search)
 	for i, found := range slices.Concat(survey.Findings, survey.Uncertain) {
@@ -176,7 +177,7 @@ func (result *Result) searchAndAppend(
 	return survey, err
 }
 
-func (t *Table) finding(space *loop.Space, f loop.Finding, kind Kind) Finding {
+func (t *Table) finding(space *loop.Space, f evidence.Finding, kind Kind) Finding {
 	return Finding{
 		Finding: f,
 		Kind:    kind,
@@ -193,7 +194,7 @@ const (
 )
 
 // reportLeaks adds the failing slices of each leak, and returns a mask of the rows outside all of them.
-func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (outside []bool, err error) {
+func (result *Result) reportLeaks(t *Table, leaks []evidence.Leak, search evidence.Search) (outside []bool, err error) {
 	if len(leaks) > 0 {
 		outside = slices.Repeat([]bool{true}, len(t.Rows.Error))
 	}
@@ -227,7 +228,7 @@ func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Searc
 
 			// A row stays outside if it fails at least one of the slice's conditions.
 			for i := range outside {
-				outside[i] = outside[i] && slices.ContainsFunc(f.Slice, func(p loop.Predicate) bool {
+				outside[i] = outside[i] && slices.ContainsFunc(f.Slice, func(p space.Predicate) bool {
 					return !p.Holds(rows.Codes[p.Factor][i])
 				})
 			}
@@ -241,12 +242,12 @@ func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Searc
 }
 
 // Names returns the names of a leak's factors.
-func Names(space *loop.Space, leak loop.Leak) []string {
+func Names(space *loop.Space, leak evidence.Leak) []string {
 	return lists.Map(leak.Factors, func(f int) string { return space.Factors[f].Name })
 }
 
 // Warning returns the warning that a leak may be a by-product of the outcome.
-func Warning(names []string, leak loop.Leak) string {
+func Warning(names []string, leak evidence.Leak) string {
 	subject := names[0] + " alone explains"
 	if len(names) > 1 {
 		subject = strings.Join(names, " and ") + " together explain"
@@ -257,7 +258,7 @@ func Warning(names []string, leak loop.Leak) string {
 }
 
 // reportUnknown adds the slices in which errors are missing or not finite, such as a NaN loss.
-func (result *Result) reportUnknown(t *Table, search loop.Search) error {
+func (result *Result) reportUnknown(t *Table, search evidence.Search) error {
 	if t.All == nil || len(t.All.Codes) == 0 {
 		return nil
 	}

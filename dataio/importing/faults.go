@@ -17,6 +17,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/imagefile"
 	"hone/media/mediafile"
 	"hone/media/mediareader"
@@ -35,7 +36,7 @@ var (
 	errEndsEarly = errors.New("is truncated")
 	errAwaited   = errors.New("has not been transferred completely")
 	errAbsent    = errors.New("does not exist")
-	errTooLarge  = fmt.Errorf("exceeds a sample's limit of %s", humanize.Size(loop.MaxSampleBytes))
+	errTooLarge  = fmt.Errorf("exceeds a sample's limit of %s", humanize.Size(sample.MaxSampleBytes))
 )
 
 // screening has the faults of a source's files, by path.
@@ -184,7 +185,7 @@ func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 		return errAbsent
 	case err != nil, info.IsDir() && !isLink:
 		return nil //nolint:nilerr // the validation reports it
-	case info.Size() > loop.MaxSampleBytes:
+	case info.Size() > sample.MaxSampleBytes:
 		return errTooLarge
 	case !info.Mode().IsRegular():
 		return errors.New("is not a regular file")

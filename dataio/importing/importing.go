@@ -15,6 +15,8 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 	"hone/spec"
 )
 
@@ -53,7 +55,7 @@ type Progress struct {
 // Import creates a dataset from a source. It makes two passes, so that all examples are validated before anything is
 // uploaded.
 //
-// The examples are uploaded in units: consecutive runs of at most loop.MaxUnit examples. The server stages each unit's
+// The examples are uploaded in units: consecutive runs of at most sample.MaxUnit examples. The server stages each unit's
 // files, and creates the dataset from all of them in one final request.
 type Import struct {
 	// Space is the latest version of the space whose factors the examples use.
@@ -61,7 +63,7 @@ type Import struct {
 
 	client  *api.Client
 	name    string
-	domain  loop.Domain
+	domain  sample.Domain
 	request api.Import
 	source  *Source
 
@@ -95,7 +97,7 @@ const (
 func Begin(ctx context.Context, client *api.Client, name string, request api.Import) (*Import, error) {
 	i := &Import{client: client, name: name, request: request}
 	var ok bool
-	i.domain, ok = loop.ParseDomain(request.Split)
+	i.domain, ok = sample.ParseDomain(request.Split)
 	if !ok {
 		return nil, fmt.Errorf("there is no split %q", request.Split)
 	}
@@ -269,14 +271,14 @@ func (i *Import) validateExampleFiles(example *labelledExample) (size int64) {
 	}
 
 	if len(members) > 0 {
-		if _, err := loop.SampleDigest(members); err != nil { // validates the member names
+		if _, err := sample.SampleDigest(members); err != nil { // validates the member names
 			i.addError(&loop.Error{Field: example.location, Problem: err.Error()})
 		}
 	}
 
-	if size > loop.MaxSampleBytes {
+	if size > sample.MaxSampleBytes {
 		i.addError(invalid.Errorf(example.location, "the example has %s; at most %s are allowed",
-			humanize.Size(size), humanize.Size(loop.MaxSampleBytes)))
+			humanize.Size(size), humanize.Size(sample.MaxSampleBytes)))
 	}
 	return size
 }
@@ -305,7 +307,7 @@ func (x *labelledExample) scenario(space *loop.Space) (scenario map[string]any, 
 
 		// A string that is not exactly a level may be another spelling of one.
 		text, isString := value.(string)
-		if isString && !isLevel && factor.Kind != loop.Numeric {
+		if isString && !isLevel && factor.Kind != loopspace.Numeric {
 			if level, found := spec.LevelOf(text, spec.LevelNames(factor)); found {
 				value = level
 				code, _, isLevel = api.ReadLevel(factor, value)
@@ -315,7 +317,7 @@ func (x *labelledExample) scenario(space *loop.Space) (scenario map[string]any, 
 		number, err := strconv.ParseFloat(fmt.Sprint(value), 64)
 		switch {
 		case isLevel:
-			if code != loop.Unknown {
+			if code != loopspace.Unknown {
 				scenario[factor.Name] = value
 			}
 		case err == nil && factor.Beyond(number) != "":
@@ -354,7 +356,7 @@ func (i *Import) send(ctx context.Context, listOnly bool, progress func(samples,
 		if err == nil {
 			err = i.add(example)
 		}
-		if err == nil && (i.count == loop.MaxUnit || len(i.bundle) >= unitBytes) {
+		if err == nil && (i.count == sample.MaxUnit || len(i.bundle) >= unitBytes) {
 			err = i.flush(ctx, listOnly)
 		}
 		if ctx.Err() != nil {
@@ -380,7 +382,7 @@ func (i *Import) add(example *labelledExample) error {
 	name := loop.Name{Domain: i.domain, Round: 1, Index: i.first + uint64(i.count)}
 	before := len(i.bundle)
 	var digest loop.Digest
-	i.bundle, digest, err = loop.AppendSample(i.bundle, name.Key(), members)
+	i.bundle, digest, err = sample.AppendSample(i.bundle, name.Key(), members)
 	if err != nil {
 		return fmt.Errorf("%s: %w", example.location, err)
 	}

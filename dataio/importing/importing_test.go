@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/loop"
+	"hone/loop/sample"
 	"hone/spec"
 )
 
@@ -277,7 +277,7 @@ func TestImportGrows(t *testing.T) {
 	}
 	defer source.Close()
 
-	if err := os.Truncate(path, loop.MaxSampleBytes+1); err != nil {
+	if err := os.Truncate(path, sample.MaxSampleBytes+1); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := source.read("x.bin"); err == nil || !strings.Contains(err.Error(), "at most") {

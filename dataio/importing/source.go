@@ -20,6 +20,8 @@ import (
 	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // labelledExample is an example's files and metadata.
@@ -49,7 +51,7 @@ func (x *labelledExample) factor(f *loop.Factor) any {
 		if v == "" {
 			return nil
 		}
-		if f.Kind == loop.Numeric {
+		if f.Kind == space.Numeric {
 			if number, err := strconv.ParseFloat(v, 64); err == nil {
 				return number
 			}
@@ -58,7 +60,7 @@ func (x *labelledExample) factor(f *loop.Factor) any {
 	case json.Number:
 		number, err := v.Float64()
 		switch {
-		case f.Kind == loop.Numeric && err == nil:
+		case f.Kind == space.Numeric && err == nil:
 			return number
 		case err == nil && number == float64(int64(number)): // a whole number
 			return strconv.FormatInt(int64(number), 10) // tools without nullable integers write 3 as 3.0
@@ -297,9 +299,9 @@ func (s *Source) checkedSize(name string) (int64, error) {
 		return 0, fmt.Errorf("%q is not a regular file", name)
 	case folder.Type(name) == "" && !folder.IsBareDICOM(s.files(), name):
 		return 0, fmt.Errorf("%q has no extension, which is needed as its member name", name)
-	case info.Size() > loop.MaxSampleBytes:
+	case info.Size() > sample.MaxSampleBytes:
 		return 0, fmt.Errorf("%q has %s; a sample has at most %s",
-			name, humanize.Size(info.Size()), humanize.Size(loop.MaxSampleBytes))
+			name, humanize.Size(info.Size()), humanize.Size(sample.MaxSampleBytes))
 	}
 
 	return info.Size(), nil
@@ -320,7 +322,7 @@ func (s *Source) read(name string) ([]byte, error) {
 	defer f.Close()
 
 	content := bytes.NewBuffer(make([]byte, 0, size+1))
-	if _, err := io.Copy(content, io.LimitReader(f, loop.MaxSampleBytes+1)); err != nil {
+	if _, err := io.Copy(content, io.LimitReader(f, sample.MaxSampleBytes+1)); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
 	return content.Bytes(), nil

@@ -19,6 +19,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/imagefile"
 	"hone/spec"
 )
@@ -218,7 +219,7 @@ func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool
 	defer f.Close()
 
 	lines := bufio.NewScanner(f)
-	lines.Buffer(nil, loop.MaxSampleBytes)
+	lines.Buffer(nil, sample.MaxSampleBytes)
 	for n := 1; lines.Scan(); n++ {
 		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
 			continue

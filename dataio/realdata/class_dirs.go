@@ -7,8 +7,8 @@ import (
 
 	"hone/dataio/importing/folder"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/media/imagefile"
 )
 
@@ -70,7 +70,7 @@ func (o Options) classLevels() (levels [][]string) {
 	}
 	for _, factor := range o.Space.Factors {
 		names := evidence.ClassNames(o.Space, factor.Name)
-		if factor.Kind != loop.Numeric && lists.Count(names, splitName.MatchString) < len(names) {
+		if factor.Kind != space.Numeric && lists.Count(names, splitName.MatchString) < len(names) {
 			levels = append(levels, names)
 		}
 	}

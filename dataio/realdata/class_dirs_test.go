@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 func TestAFolderThatIsNamedAfterALevelIsAClass(t *testing.T) {
@@ -31,7 +32,7 @@ func TestAFolderThatIsNamedAfterALevelIsAClass(t *testing.T) {
 			}
 		}
 		levels := lists.Map(strings.Fields(c.levels), func(name string) loop.Level { return loop.Level{Name: name} })
-		space := &loop.Space{Factors: []loop.Factor{{Name: "item", Kind: loop.Categorical, Levels: levels}}}
+		space := &loop.Space{Factors: []loop.Factor{{Name: "item", Kind: space.Categorical, Levels: levels}}}
 
 		set, err := Open(dir, Options{Space: space, ClassFactor: "item"})
 		if err != nil {

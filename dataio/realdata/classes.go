@@ -12,6 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
+	loopspace "hone/loop/space"
 	"hone/media/imagefile"
 )
 
@@ -168,7 +169,7 @@ func (o Options) NeedsClasses() bool { return o.Format == "imagefolder" || o.For
 
 func (s *Set) isLevel(name string) bool {
 	space := cmp.Or(s.options.Space, &loop.Space{})
-	return slices.ContainsFunc(space.Factors, func(f loop.Factor) bool { return f.Kind != loop.Numeric && f.Level(name) >= 0 })
+	return slices.ContainsFunc(space.Factors, func(f loop.Factor) bool { return f.Kind != loopspace.Numeric && f.Level(name) >= 0 })
 }
 
 // ReadList returns the label of each image that has one, or nil if the folder has no list. kind is "text" or "class".

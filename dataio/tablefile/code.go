@@ -17,6 +17,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/loop/statistics"
 )
 
@@ -42,7 +44,7 @@ type Selection struct {
 
 // Encoded holds the rows of a table with their values encoded as levels.
 type Encoded struct {
-	loop.Rows
+	evidence.Rows
 	// Columns are the source columns of the factors.
 	Columns []Column
 	// LeftOut lists the columns that did not become factors, in table order, with reasons.
@@ -51,7 +53,7 @@ type Encoded struct {
 	Unknown int
 	// All has every row, including the dropped ones, so that a search can find where errors are unknown. Its error is 1
 	// for a dropped row, and 0 for the others. All is nil unless rows were dropped and Selection.Search is set.
-	All *loop.Rows
+	All *evidence.Rows
 	// Baseline has the baseline's error for each row, after [LoadedTable.Pair].
 	Baseline []float64
 	// Notes explain the inferences about columns and how to override them.
@@ -189,7 +191,7 @@ func (c *Encoded) noteClasses() {
 	for _, f := range c.factors {
 		fileColumn := c.table.File.Column(f.column.Name)
 		if fileColumn != nil && !fileColumn.classIDs && fileColumn.Kind == KindNumber &&
-			f.factor.Kind == loop.Categorical {
+			f.factor.Kind == space.Categorical {
 			c.Notes = append(c.Notes,
 				fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order",
 					fileColumn.Name, humanize.ShellQuote(fileColumn.Name)))
@@ -213,7 +215,7 @@ func (c *Encoded) dropUnknown(keep bool) {
 
 	if keep {
 		n := len(c.factors)
-		c.All = &loop.Rows{
+		c.All = &evidence.Rows{
 			Space: &loop.Space{Name: "rows", Factors: slices.Clone(c.Space.Factors[:n])},
 			Codes: c.Codes[:n],
 			Group: c.Group,
@@ -229,14 +231,14 @@ func (c *Encoded) dropUnknown(keep bool) {
 
 	c.Rows = *c.Where(known)
 	if c.Baseline != nil {
-		c.Baseline = (&loop.Rows{Error: c.Baseline}).Where(known).Error // wrapped only to filter it the same way
+		c.Baseline = (&evidence.Rows{Error: c.Baseline}).Where(known).Error // wrapped only to filter it the same way
 	}
 }
 
 // splitErrorColumns moves the columns that the error is computed from, which follow the factors, to c.Told.
 func (c *Encoded) splitErrorColumns(factorCount int) {
 	if factorCount < len(c.Columns) {
-		c.Told = &loop.Rows{
+		c.Told = &evidence.Rows{
 			Space: &loop.Space{Name: "told", Factors: slices.Clone(c.Space.Factors[factorCount:])},
 			Codes: slices.Clone(c.Codes[factorCount:]),
 			Error: c.Error,
@@ -317,8 +319,8 @@ func (t *LoadedTable) buildFactors(
 		if err != nil {
 			return nil, nil, err
 		}
-		if reason == "" && len(factors) == loop.MaxFactors {
-			reason = fmt.Sprintf("there are %d factors already", loop.MaxFactors)
+		if reason == "" && len(factors) == space.MaxFactors {
+			reason = fmt.Sprintf("there are %d factors already", space.MaxFactors)
 		}
 
 		if reason != "" {
@@ -427,7 +429,7 @@ func (t *LoadedTable) readCodes(
 			column := c.Codes[f]
 			for i := range codes.Len() {
 				if codes.IsNull(i) {
-					column = append(column, loop.Unknown)
+					column = append(column, space.Unknown)
 				} else {
 					column = append(column, loop.Code(codes.Value(i)))
 				}

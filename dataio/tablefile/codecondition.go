@@ -14,6 +14,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // This file translates slices back for the user: into SQL conditions, into words, and into example rows. A slice is a
@@ -29,7 +30,7 @@ func quoteIfNeeded(name string) string {
 
 // levelCondition returns a function that renders predicates as SQL, for a column whose values are the levels. levels
 // and values correspond by index. By default, the condition compares the column with a quoted value.
-func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(loop.Predicate) string {
+func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(loopspace.Predicate) string {
 	column := quoteIfNeeded(p.Name)
 	levelSQL := func(l int) string { return literal(values[l].Text) }
 	switch {
@@ -51,7 +52,7 @@ func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(
 		levelSQL = func(l int) string { return levels[l].Name } // booleans and numbers are not quoted
 	}
 
-	return func(predicate loop.Predicate) string {
+	return func(predicate loopspace.Predicate) string {
 		if predicate.Level == predicate.Last() {
 			return column + " = " + levelSQL(predicate.Level)
 		}
@@ -60,12 +61,12 @@ func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(
 }
 
 // binCondition returns a function that renders predicates as SQL, for a binned numeric column.
-func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
+func (p *profile) binCondition(edges []float64) func(loopspace.Predicate) string {
 	column := quoteIfNeeded(p.Name)
 	if p.Type == "FLOAT" { // otherwise the edges would be rounded to 32 bits
 		column += "::DOUBLE"
 	}
-	return func(predicate loop.Predicate) string {
+	return func(predicate loopspace.Predicate) string {
 		return fmt.Sprintf("%s >= %s AND %[1]s < %[3]s",
 			column, humanize.Edge(edges[predicate.Level]), humanize.Edge(edges[predicate.Last()+1]))
 	}
@@ -74,9 +75,9 @@ func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
 // renderPredicates calls render for each predicate of a slice and its factor. The space may lack some of c's factors,
 // so they are matched by name instead of by index.
 func (c *Encoded) renderPredicates(
-	space *loop.Space, slice loop.Slice, render func(*codedColumn, loop.Predicate) string,
+	space *loop.Space, slice loop.Slice, render func(*codedColumn, loopspace.Predicate) string,
 ) []string {
-	return lists.Map(slice, func(p loop.Predicate) string {
+	return lists.Map(slice, func(p loopspace.Predicate) string {
 		name := space.Factors[p.Factor].Name
 		return render(lists.Find(c.factors, func(f *codedColumn) bool { return f.factor.Name == name }), p)
 	})
@@ -84,14 +85,14 @@ func (c *Encoded) renderPredicates(
 
 // Condition is the SQL that selects the rows of a slice, over the columns as they were read.
 func (c *Encoded) Condition(space *loop.Space, slice loop.Slice) string {
-	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string {
+	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loopspace.Predicate) string {
 		return f.condition(p)
 	}), " AND ")
 }
 
 // Describe is [loop.Space.Describe] with words for tags and missing values.
 func (c *Encoded) Describe(space *loop.Space, slice loop.Slice) string {
-	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string {
+	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loopspace.Predicate) string {
 		switch {
 		case f.trueText == "": // only a derived factor, such as a tag, has words for its levels true and false
 			return f.factor.Name + "=" + f.factor.Spell(p)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // missingCorrelations is the row of the query missingCorrelations.
@@ -28,7 +29,7 @@ func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) 
 		fileColumn := t.File.Column(p.Name)
 		// The indicator needs both levels, and enough rows without a value to be searched.
 		if p.nonNull == 0 || int64(t.Rows)-p.nonNull < rareLevel ||
-			fileColumn.tagOf != "" || len(c.factors) >= loop.MaxFactors {
+			fileColumn.tagOf != "" || len(c.factors) >= space.MaxFactors {
 			continue
 		}
 
@@ -56,10 +57,10 @@ func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) 
 			falseText: p.Name + " is present",
 			factor: loop.Factor{
 				Name:   name,
-				Kind:   loop.Categorical,
+				Kind:   space.Categorical,
 				Levels: []loop.Level{{Name: "false"}, {Name: "true"}},
 			},
-			condition: func(q loop.Predicate) string {
+			condition: func(q space.Predicate) string {
 				if q.Level == 0 {
 					return "NOT (" + missing + ")"
 				}

@@ -11,7 +11,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/sqlfile"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file detects rows that are not independent, such as the frames of one video. Slice discovery must count each
@@ -94,7 +94,7 @@ func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, reques
 
 		factorIndex := slices.IndexFunc(c.factors, func(f codedColumn) bool { return f.column.Name == p.Name })
 		// The column is searched if its values are levels of a factor (rather than binned), or the user asked for it.
-		searched := (factorIndex >= 0 && c.factors[factorIndex].factor.Kind != loop.Numeric) ||
+		searched := (factorIndex >= 0 && c.factors[factorIndex].factor.Kind != space.Numeric) ||
 			slices.Contains(requested, p.Name)
 		balanced := stats.Smallest == stats.Largest
 

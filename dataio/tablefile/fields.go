@@ -22,7 +22,7 @@ import (
 func (m *OutputField) setFactor(factor *loop.Factor) {
 	m.Name = factor.Name
 	m.As = AsNumber
-	if factor.Kind != loop.Numeric {
+	if factor.Kind != spaces.Numeric {
 		m.As = AsLevel
 		m.Levels = spec.LevelNames(factor)
 	}

@@ -36,7 +36,7 @@ import (
 type OutcomeNames struct {
 	Space *loop.Space
 	// Metrics are those that the table may have.
-	Metrics []loop.Metric
+	Metrics []space.Metric
 	// Named maps outcome columns to the table columns that the user chose. A value is one column ("image_id"), several
 	// that identify an example together ("clip,frame"), or, for correct, two that are equal if the model was right
 	// ("label=predicted").
@@ -311,7 +311,7 @@ func (o *OutcomeNames) completeFields(
 
 	if !has(resultFields...) {
 		ofMetric := ""
-		if metric, found := lists.First(o.Metrics, func(m loop.Metric) bool { return has(m.Name) }); found {
+		if metric, found := lists.First(o.Metrics, func(m space.Metric) bool { return has(m.Name) }); found {
 			ofMetric = fmt.Sprintf(`; to judge by %s, give its task the line "verdict: %[1]s" in the space, `+
 				`or give the metric a threshold with "fail:"`, metric.Name)
 		}

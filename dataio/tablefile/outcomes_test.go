@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -25,10 +26,10 @@ func road() *loop.Space {
 		return out
 	}
 	return &loop.Space{Name: "road", Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Categorical, Levels: levels("low", "day", "None")},
-		{Name: "moving", Kind: loop.Categorical, Levels: levels("true", "false")},
-		{Name: "glove", Kind: loop.Categorical, Levels: levels("yes", "no")},
-		{Name: "distance_m", Kind: loop.Numeric, Levels: []loop.Level{{Name: "near", Target: .5, Low: 0, High: 5}, {Name: "far", Target: .5, Low: 5, High: 50}}},
+		{Name: "light", Kind: space.Categorical, Levels: levels("low", "day", "None")},
+		{Name: "moving", Kind: space.Categorical, Levels: levels("true", "false")},
+		{Name: "glove", Kind: space.Categorical, Levels: levels("yes", "no")},
+		{Name: "distance_m", Kind: space.Numeric, Levels: []loop.Level{{Name: "near", Target: .5, Low: 0, High: 5}, {Name: "far", Target: .5, Low: 5, High: 50}}},
 	}}
 }
 
@@ -66,7 +67,7 @@ func written(t *testing.T, write func(to string) error) ([]string, error) {
 // write its values.
 func TestOutcomesOfTables(t *testing.T) {
 	long.Medium(t)
-	ours := OutcomeNames{Space: road(), Metrics: []loop.Metric{{Name: "iou", Better: loop.Higher}}}
+	ours := OutcomeNames{Space: road(), Metrics: []space.Metric{{Name: "iou", Better: space.Higher}}}
 	named := ours
 	named.Named = map[string]string{"example": "clip,frame", "group": "clip", "correct": "prediction_ok"}
 	compared := ours
@@ -176,7 +177,7 @@ func TestOutcomesRefuse(t *testing.T) {
 
 // A time of day is the hour that space init makes a level of, in every format.
 func TestHoursOfParquet(t *testing.T) {
-	space := &loop.Space{Name: "road", Factors: []loop.Factor{{Name: "at", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "20:00", Target: 1}}}}}
+	space := &loop.Space{Name: "road", Factors: []loop.Factor{{Name: "at", Kind: space.Ordinal, Levels: []loop.Level{{Name: "20:00", Target: 1}}}}}
 	f, err := OpenTableFile(t.Context(), write(t, "SELECT 'a' AS example, TIME '20:15:00' AS at, true AS correct", filepath.Join(t.TempDir(), "a.parquet")), ReadOptions{})
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file turns one column into a factor. A profile has the column's statistics, from which [LoadedTable.factor]
@@ -36,7 +37,7 @@ type codedColumn struct {
 	// enum is the ENUM type that code needs, if any; code then has enumNameSlot for the type's name.
 	enum string
 	// condition is the SQL of a predicate on the factor, over the table's columns.
-	condition func(loop.Predicate) string
+	condition func(space.Predicate) string
 	// trueText and falseText describe the levels true and false of a derived factor; empty for others.
 	trueText, falseText string
 }
@@ -240,7 +241,7 @@ func (t *LoadedTable) factor(
 		}
 	}
 
-	c := codedColumn{column: p.Column, factor: loop.Factor{Name: p.Name, Kind: loop.Categorical}}
+	c := codedColumn{column: p.Column, factor: loop.Factor{Name: p.Name, Kind: space.Categorical}}
 
 	// Integers are serial numbers if nearly all differ, and they are named like an ID or fill half of their range.
 	distinctShare := float64(p.distinct) / float64(max(p.nonNull, 1))
@@ -293,9 +294,9 @@ func (t *LoadedTable) chooseLevels(
 				maxValues = fewFloatLevels
 			}
 			if len(values) <= maxValues {
-				c.factor.Kind = loop.Ordinal
+				c.factor.Kind = space.Ordinal
 				if p.looksLikeClassRange(len(values)) {
-					c.factor.Kind = loop.Categorical
+					c.factor.Kind = space.Categorical
 				}
 				return levelsFromValues(c, p, values)
 			}
@@ -303,7 +304,7 @@ func (t *LoadedTable) chooseLevels(
 
 		return t.levelsFromBins(ctx, relation, c, p)
 	case timestampFamily, timeOfDayFamily:
-		c.factor.Kind = loop.Ordinal
+		c.factor.Kind = space.Ordinal
 		if p.family == timestampFamily {
 			p.valueSQL = t.calendarSQL(p) // from here on, the column's value is its period
 		}
@@ -377,7 +378,7 @@ func levelsFromValues(c codedColumn, p *profile, values []valueCount) (codedColu
 	if len(values) == 1 {
 		return c, fmt.Sprintf("it is always %q", truncate(levelName(values[0].Text))), nil
 	}
-	if len(values) > loop.MaxLevels {
+	if len(values) > space.MaxLevels {
 		return c, fmt.Sprintf("%d different values", len(values)), nil
 	}
 
@@ -508,7 +509,7 @@ func (t *LoadedTable) levelsFromBins(
 	lowest := roundDown(low, min(edges[0]-low, high-low)/10)
 	highest := roundAbove(high, (high-lowest)/10)
 	edges = slices.Concat([]float64{lowest}, edges, []float64{highest})
-	c.factor.Kind = loop.Numeric
+	c.factor.Kind = space.Numeric
 
 	// A value's code is the number of inner edges that it reaches.
 	var code strings.Builder

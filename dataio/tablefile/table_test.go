@@ -20,6 +20,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -157,13 +158,13 @@ func TestFormatsAgree(t *testing.T) {
 
 	// Every code is that of the value: bins have edges around it, unknown is unknown.
 	for i := range 600 {
-		if unknown := first.Codes[1][i] == loop.Unknown; unknown != (i%7 == 0) {
+		if unknown := first.Codes[1][i] == space.Unknown; unknown != (i%7 == 0) {
 			t.Fatalf("row %d: glove %v", i, first.Codes[1][i])
 		}
 
 		code := first.Codes[3][i]
 		if i%11 == 0 {
-			if code != loop.Unknown {
+			if code != space.Unknown {
 				t.Fatalf("row %d: distance %v", i, code)
 			}
 			continue
@@ -355,7 +356,7 @@ func TestFieldRows(t *testing.T) {
 	}
 
 	light := c.Space.Factors[0].Level("fog")
-	if light < 0 || f.Codes[0][1] != loop.Code(light) || slices.Contains(c.Codes[0], loop.Code(light)) || f.Codes[1][0] != loop.Unknown {
+	if light < 0 || f.Codes[0][1] != loop.Code(light) || slices.Contains(c.Codes[0], loop.Code(light)) || f.Codes[1][0] != space.Unknown {
 		t.Errorf("%+v: %v", c.Space.Factors, f.Codes)
 	}
 	if bins := c.Space.Factors[2].Levels; bins[len(bins)-1].High <= 1099 || int(f.Codes[2][99]) != len(bins)-1 {

@@ -12,6 +12,7 @@ import (
 
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 func TestPictureRoundTrip(t *testing.T) {
@@ -111,7 +112,7 @@ func TestGenerator(t *testing.T) {
 				t.Fatalf("index %d, want %d", index, want)
 			}
 
-			digest, err := loop.SampleDigest(members)
+			digest, err := sample.SampleDigest(members)
 			if err != nil {
 				t.Fatal(err)
 			}

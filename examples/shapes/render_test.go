@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -35,7 +36,7 @@ func drawCodes(space *loop.Space, r *Renderer, random *rand.Rand, want planted, 
 		for f := range space.Factors {
 			factor := &space.Factors[f]
 			if factor.When != nil && !factor.When.Contains(int(codes[factor.When.Factor])) {
-				codes[f] = loop.Absent
+				codes[f] = loopspace.Absent
 				continue
 			}
 			if name, ok := fixed[factor.Name]; ok {
@@ -236,7 +237,7 @@ func TestOccluderSide(t *testing.T) {
 		seen[p] = true
 	}
 
-	codes[at] = loop.Absent
+	codes[at] = loopspace.Absent
 	p, _ := mustRender(t, r, codes, 12)
 	seen[p] = true
 	if len(seen) != 5 {
@@ -258,7 +259,7 @@ func TestRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for _, codes := range [][]loop.Code{nil, make([]loop.Code, 3), {99, 0, 0, 0, 0, 0, 0, 0, 0}, {loop.Unknown, 0, 0, 0, 0, 0, 0, 0, 0}} {
+	for _, codes := range [][]loop.Code{nil, make([]loop.Code, 3), {99, 0, 0, 0, 0, 0, 0, 0, 0}, {loopspace.Unknown, 0, 0, 0, 0, 0, 0, 0, 0}} {
 		if _, _, err := r.Render(codes, 1); err == nil {
 			t.Errorf("codes %v were rendered", codes)
 		}
@@ -267,7 +268,7 @@ func TestRefusals(t *testing.T) {
 	for name, change := range map[string]func(*loop.Space){
 		"unknown level":  func(s *loop.Space) { s.Factors[1].Levels[2].Name = "water" },
 		"missing factor": func(s *loop.Space) { s.Factors[0].Name = "turn" },
-		"conditional":    func(s *loop.Space) { s.Factors[7].When = &loop.LevelSet{Factor: 0, Levels: []int{0}} },
+		"conditional":    func(s *loop.Space) { s.Factors[7].When = &loopspace.LevelSet{Factor: 0, Levels: []int{0}} },
 	} {
 		s := testSpace(t)
 		change(s)

@@ -25,6 +25,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // script is a server that answers what a training job asks, and judges what it
@@ -67,7 +68,7 @@ func newScript(t *testing.T) *script {
 			}
 
 			name := loop.Name{Round: round, Component: component, Index: uint64(i)}
-			entries, digest, err := loop.AppendSample(nil, name.Key(), members)
+			entries, digest, err := sample.AppendSample(nil, name.Key(), members)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -167,7 +168,7 @@ func (s *script) serve() http.Handler {
 			body = append(body, s.bundles[digest]...)
 		}
 		w.Header().Set("Content-Type", "application/x-tar")
-		_, _ = w.Write(loop.AppendEnd(body))
+		_, _ = w.Write(sample.AppendEnd(body))
 	})
 
 	mux.HandleFunc("POST /v1/outcomes", s.takeOutcomes)

@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -100,13 +101,13 @@ func scatter(into []loop.Judged, positions []int, results []loop.Judged) {
 
 // Repack writes the packs of judged deliveries again under another epoch, on any machine or else on the server.
 func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) ([]loop.Judged, error) {
-	// Split the deliveries into parts of at most loop.MaxUnit samples, one job each.
+	// Split the deliveries into parts of at most sample.MaxUnit samples, one job each.
 	var parts [][]loop.Judged
 	samples := 0
 	first := 0
 	for i := range before {
 		samples += before[i].Delivery.Unit.Count
-		if i+1 == len(before) || samples+before[i+1].Delivery.Unit.Count > loop.MaxUnit {
+		if i+1 == len(before) || samples+before[i+1].Delivery.Unit.Count > sample.MaxUnit {
 			parts = append(parts, before[first:i+1])
 			samples = 0
 			first = i + 1

@@ -19,6 +19,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // MachineOptions configure a gate machine.
@@ -299,7 +300,7 @@ const maxSlots, maxGates, maxText = 1 << 14, 256, 256
 
 func (h *hello) validate() error {
 	switch {
-	case !loop.ValidName(h.Name):
+	case !sample.ValidName(h.Name):
 		return invalid.Errorf("name", "%q is not a valid name for a gate machine", h.Name).
 			WithRemedy(invalid.NameRule)
 	case h.Slots < 1 || h.Slots > maxSlots:
@@ -309,7 +310,7 @@ func (h *hello) validate() error {
 	}
 
 	for name, g := range h.Gates {
-		if !loop.ValidName(name) || len(g.Version) > maxText {
+		if !sample.ValidName(name) || len(g.Version) > maxText {
 			return invalid.Errorf("gates", "gate %q has an invalid name or version", name)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Leader is what the pool needs of the coordinator. The pool never calls it while it holds its lock.
@@ -174,7 +175,7 @@ func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) 
 	for _, s := range p.eligible(gates) {
 		batch := 1
 		for _, name := range gates {
-			batch = max(batch, min(s.Gates[name].Batch, loop.MaxUnit))
+			batch = max(batch, min(s.Gates[name].Batch, sample.MaxUnit))
 		}
 
 		if c.Machines == 0 || s.Name < c.Team {

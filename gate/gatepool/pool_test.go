@@ -16,6 +16,7 @@ import (
 	"hone/gate"
 	"hone/gate/gatepool/audit"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/await"
 )
 
@@ -70,7 +71,7 @@ func TestShapedRoundsGoToMachinesThatExpandShapes(t *testing.T) {
 	w := newWorld(t, 0)
 	shaped := *definition
 	shaped.Round.Seed++ // samplers are cached by the identity of their round
-	shaped.Round.Tilt = &loop.Tilt{Factors: []loop.TiltedFactor{{Odds: [][]float64{{1, 1}}, Shape: [][]float64{{1, 3, 1, 3}}}}}
+	shaped.Round.Tilt = &space.Tilt{Factors: []space.TiltedFactor{{Odds: [][]float64{{1, 1}}, Shape: [][]float64{{1, 3, 1, 3}}}}}
 	lookupShaped := func(string, int) (*loop.Definition, []string, error) { return &shaped, []string{"text"}, nil }
 	judgeShaped := func() loop.Judged {
 		judged, err := w.Judge(t.Context(), lookupShaped, epoch, []loop.Delivery{w.deliver("a")})
@@ -170,7 +171,7 @@ func TestSubmittedRoundsGoToMachinesThatKnowThem(t *testing.T) {
 	submitted := *definition
 	submitted.Round.Seed++ // samplers are cached by the identity of their round
 	submitted.Round.Components = slices.Clone(submitted.Round.Components)
-	submitted.Round.Components[0].Submitted = []loop.SubmittedScenario{{}}
+	submitted.Round.Components[0].Submitted = []space.SubmittedScenario{{}}
 	lookup := func(string, int) (*loop.Definition, []string, error) { return &submitted, []string{"text"}, nil }
 	judge := func() loop.Judged {
 		judged, err := w.Judge(t.Context(), lookup, epoch, []loop.Delivery{w.deliver("a")})

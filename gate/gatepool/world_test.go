@@ -18,6 +18,8 @@ import (
 	"hone/gate"
 	"hone/lake"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // world is a pool with a real socket, stage and lake, and a leader that only records.
@@ -188,9 +190,9 @@ func (w *world) startFaulty(name string, tamper func(*response) bool) {
 
 var definition = &loop.Definition{Campaign: "loop", Seed: 7, Generator: "g",
 	Space: loop.Space{Name: "s", Version: 1, Factors: []loop.Factor{
-		{Name: "distance", Kind: loop.Numeric, Levels: []loop.Level{{Name: "near", Target: .5, High: 1}, {Name: "far", Target: .5, Low: 1, High: 9}}}}},
-	Round: loop.Round{Campaign: "loop", Number: 1, Seed: 7, SpaceVersion: 1, Base: []loop.Marginal{{1 << 31, 1 << 32}}, Target: []loop.Marginal{{1 << 30, 1 << 32}},
-		Components: []loop.Component{{Domain: loop.Train, Over: loop.OverBase, Share: 1 << 32, Quota: 1 << 20}}}}
+		{Name: "distance", Kind: space.Numeric, Levels: []loop.Level{{Name: "near", Target: .5, High: 1}, {Name: "far", Target: .5, Low: 1, High: 9}}}}},
+	Round: loop.Round{Campaign: "loop", Number: 1, Seed: 7, SpaceVersion: 1, Base: []space.Marginal{{1 << 31, 1 << 32}}, Target: []space.Marginal{{1 << 30, 1 << 32}},
+		Components: []space.Component{{Domain: sample.Train, Over: space.OverBase, Share: 1 << 32, Quota: 1 << 20}}}}
 
 func lookup(string, int) (*loop.Definition, []string, error) {
 	return definition, []string{"text"}, nil
@@ -200,12 +202,12 @@ func lookup(string, int) (*loop.Definition, []string, error) {
 func (w *world) deliver(words string) loop.Delivery {
 	w.t.Helper()
 	texts := strings.Fields(words)
-	d := loop.Delivery{Worker: "w1", Unit: loop.Unit{Campaign: "loop", Domain: loop.Train, Round: 1, First: w.next, Count: len(texts)}, Generator: loop.Generator{Name: "g", Version: "1"}}
+	d := loop.Delivery{Worker: "w1", Unit: loop.Unit{Campaign: "loop", Domain: sample.Train, Round: 1, First: w.next, Count: len(texts)}, Generator: loop.Generator{Name: "g", Version: "1"}}
 	w.next += uint64(len(texts))
 
 	var bundle []byte
 	for i, text := range texts {
-		longer, digest, err := loop.AppendSample(bundle, d.Unit.Name(i).Key(), []loop.Member{{Ext: "txt", Bytes: []byte(text)}})
+		longer, digest, err := sample.AppendSample(bundle, d.Unit.Name(i).Key(), []loop.Member{{Ext: "txt", Bytes: []byte(text)}})
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -213,7 +215,7 @@ func (w *world) deliver(words string) loop.Delivery {
 		bundle = longer
 	}
 
-	if _, err := w.lake.Stage(w.t.Context(), d.Worker, d.Unit.ID(), loop.Bundle, bytes.NewReader(loop.AppendEnd(bundle))); err != nil {
+	if _, err := w.lake.Stage(w.t.Context(), d.Worker, d.Unit.ID(), loop.Bundle, bytes.NewReader(sample.AppendEnd(bundle))); err != nil {
 		w.t.Fatal(err)
 	}
 	return d

@@ -17,6 +17,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Fetch writes the content of an asset, and returns an error unless it has that digest and size.
@@ -288,7 +289,7 @@ func (c *Cache) Drop(digests map[loop.Digest]bool) (err error) {
 	defer c.mu.Unlock()
 	for key, e := range c.entries {
 		text, _, _ := strings.Cut(key, "-")
-		if digest, _ := loop.ParseDigest("sha256:" + text); digests[digest] && e.users == 0 {
+		if digest, _ := sample.ParseDigest("sha256:" + text); digests[digest] && e.users == 0 {
 			err = errors.Join(err, c.remove(e))
 		}
 	}

@@ -208,7 +208,7 @@ type Lease struct {
 	Generator string `cbor:"2,keyasint"`
 }
 
-// Delivery carries one or more finished units of one generator, with at most loop.MaxUnit samples in total.
+// Delivery carries one or more finished units of one generator, with at most sample.MaxUnit samples in total.
 // Rows is an Arrow IPC stream with a row per sample.
 type Delivery struct {
 	Worker    string         `cbor:"1,keyasint"`

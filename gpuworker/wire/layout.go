@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // layout holds the column offsets in an Arrow IPC stream of a delivery's rows, as writeRows encodes it. All such
@@ -21,7 +22,7 @@ type layout struct {
 }
 
 // layouts caches layouts by number of rows.
-var layouts [loop.MaxUnit + 1]atomic.Pointer[layout]
+var layouts [sample.MaxUnit + 1]atomic.Pointer[layout]
 
 // layoutOf returns the layout for count rows, or nil if there is none.
 func layoutOf(count int) *layout {

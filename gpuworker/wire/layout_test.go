@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Reading a stream by its layout gives the same result as Arrow's reader, whichever byte is changed.
 func TestLayout(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	for _, n := range []int{1, 2, 3, 7, 50, 64, loop.MaxUnit} {
+	for _, n := range []int{1, 2, 3, 7, 50, 64, sample.MaxUnit} {
 		samples := make([]loop.Staged, n)
 		for i := range samples {
 			samples[i] = loop.Staged{Index: random.Uint64(), Offset: random.Int64(), Length: random.Int64()}
@@ -50,7 +51,7 @@ func TestLayout(t *testing.T) {
 		}
 	}
 
-	for _, n := range []int{-1, 0, loop.MaxUnit + 1} {
+	for _, n := range []int{-1, 0, sample.MaxUnit + 1} {
 		if layoutOf(n) != nil {
 			t.Errorf("a layout of %d rows", n)
 		}
@@ -61,7 +62,7 @@ func TestLayout(t *testing.T) {
 func TestEncodeRowsEqualsArrow(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	var samples []loop.Staged
-	for n := range loop.MaxUnit + 2 {
+	for n := range sample.MaxUnit + 2 {
 		want, err := writeRows(samples)
 		if err != nil {
 			t.Fatal(err)

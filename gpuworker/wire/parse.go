@@ -5,6 +5,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // GeneratorOf converts a generator for a frame.
@@ -15,7 +16,7 @@ func GeneratorOf(g loop.Generator) Generator {
 // Parse validates a generator and converts it.
 func (g Generator) Parse() (loop.Generator, error) {
 	out := loop.Generator{Name: g.Name, Version: g.Version, Deterministic: g.Deterministic}
-	if !loop.ValidName(g.Name) {
+	if !sample.ValidName(g.Name) {
 		return out, invalid.NotAName("generator.name", Clip(g.Name))
 	}
 	if g.Version == "" || len(g.Version) > maxVersion {
@@ -53,7 +54,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 
 	// Errors name the fields as loop.Worker does: paces for Throughput, and holds for Announced.
 	switch {
-	case !loop.ValidName(h.Name):
+	case !sample.ValidName(h.Name):
 		return w, invalid.Errorf("name", "%q is not a worker's name", Clip(h.Name)).
 			WithRemedy(invalid.NameRule)
 	case len(h.Instance) < 16 || len(h.Instance) > 128:
@@ -107,7 +108,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 	}
 
 	for _, item := range h.Announced {
-		u, err := loop.ParseUnit(item)
+		u, err := sample.ParseUnit(item)
 		if err != nil {
 			return w, err
 		}
@@ -140,14 +141,14 @@ func addDeclarations(w *loop.Worker, item Generator, outputs []string) error {
 	}
 
 	if len(outputs) > 0 {
-		if len(outputs) > loop.MaxMembers {
+		if len(outputs) > sample.MaxMembers {
 			return invalid.Errorf("outputs", "%d of generator %s; at most %d are allowed",
-				len(outputs), item.Name, loop.MaxMembers)
+				len(outputs), item.Name, sample.MaxMembers)
 		}
 
 		// Hashing an empty member validates its name.
 		for _, name := range outputs {
-			if _, err := loop.SampleDigest([]loop.Member{{Ext: Clip(name)}}); err != nil {
+			if _, err := sample.SampleDigest([]loop.Member{{Ext: Clip(name)}}); err != nil {
 				return err
 			}
 		}
@@ -170,7 +171,7 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 	sampleCount := 0
 	for i := range d.Units {
 		finished := &d.Units[i]
-		u, err := loop.ParseUnit(finished.Unit)
+		u, err := sample.ParseUnit(finished.Unit)
 		if err != nil {
 			return nil, err
 		}
@@ -197,9 +198,9 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 		sampleCount += u.Count
 	}
 
-	if len(deliveries) == 0 || sampleCount > loop.MaxUnit {
+	if len(deliveries) == 0 || sampleCount > sample.MaxUnit {
 		return nil, invalid.Errorf("made", "%d units of %d samples", len(deliveries), sampleCount).
-			WithRemedy("at least one unit, and at most %d samples in a delivery", loop.MaxUnit)
+			WithRemedy("at least one unit, and at most %d samples in a delivery", sample.MaxUnit)
 	}
 	samples, err := decodeRows(d.Rows, sampleCount)
 	if err != nil {

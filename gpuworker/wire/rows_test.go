@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 func rowsOf(n int) []loop.Staged {
@@ -24,7 +25,7 @@ func rowsOf(n int) []loop.Staged {
 }
 
 func TestRowsRoundTrip(t *testing.T) {
-	for _, n := range []int{1, 2, loop.MaxUnit} {
+	for _, n := range []int{1, 2, sample.MaxUnit} {
 		want := rowsOf(n)
 		b, err := EncodeRows(want)
 		if err != nil {
@@ -128,7 +129,7 @@ func FuzzRows(f *testing.F) {
 	f.Add(arrowStream(f, rowSchema, fillRows), 199)
 	f.Add(arrowStream(f, rowSchema, fillRows, ipc.WithZstd()), 199)
 	f.Fuzz(func(t *testing.T, b []byte, n int) {
-		n = n&(loop.MaxUnit-1) + 1 // a unit has been checked before its rows are
+		n = n&(sample.MaxUnit-1) + 1 // a unit has been checked before its rows are
 		if rows, err := decodeRows(b, n); err == nil && len(rows) != n {
 			t.Fatalf("%d rows, want %d", len(rows), n)
 		}

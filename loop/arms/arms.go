@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // An experiment's control is the arm Control, unless it is [Before]. In a project's experiments, Hone is the first of the
@@ -26,7 +26,7 @@ const LabelsAlone = "labels-alone"
 
 // ValidName reports whether an arm may have a name. EXPERIMENT.eval would be the name of an evaluation set.
 func ValidName(name string) bool {
-	return loop.ValidName(name) && !strings.Contains(name, ".") && name != "eval"
+	return sample.ValidName(name) && !strings.Contains(name, ".") && name != "eval"
 }
 
 // SeedName returns what the names of one seed's campaigns begin with. Seeds are counted from 0.

@@ -10,8 +10,11 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/spec"
 	"hone/tests/long"
 )
@@ -48,8 +51,8 @@ type model func(point) (value, spread float64)
 type campaign struct {
 	t      *testing.T
 	space  loop.Space
-	policy loop.Policy
-	budget loop.Budget
+	policy decide.Policy
+	budget space.Budget
 	// evidence is what the next round is decided from.
 	evidence loop.Evidence
 	// round is the latest round, and points are its samples.
@@ -70,10 +73,10 @@ func newCampaign(t *testing.T, policyKeys string, samples uint64) *campaign {
 	}
 
 	c := &campaign{t: t, space: s, policy: p}
-	c.budget = loop.Budget{
+	c.budget = space.Budget{
 		Campaign:       "c",
 		Train:          samples,
-		Revision:       loop.MainEffects,
+		Revision:       space.MainEffects,
 		Accumulate:     true,
 		KroneckerStart: 1,
 	}
@@ -86,7 +89,7 @@ func (c *campaign) decide() {
 	c.t.Helper()
 	c.budget.Number++
 	decideOnce := func() *loop.Round {
-		round, err := loop.Decide(&c.space, &c.policy, c.round, &c.evidence, c.budget, 7)
+		round, err := decide.Decide(&c.space, &c.policy, c.round, &c.evidence, c.budget, 7)
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -105,18 +108,18 @@ func (c *campaign) decide() {
 
 func (c *campaign) drawPoints() (points []point) {
 	c.t.Helper()
-	sampler, err := loop.NewSampler(&c.space, c.round)
+	sampler, err := space.NewSampler(&c.space, c.round)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 
 	for _, component := range c.round.Components {
 		for index := range component.Quota {
-			scenario, err := sampler.Scenario(loop.Train, component.Number, index)
+			scenario, err := sampler.Scenario(sample.Train, component.Number, index)
 			if err != nil {
 				c.t.Fatal(err)
 			}
-			p := point{Scenario: scenario, weight: sampler.ScenarioWeight(loop.Train, component.Number, scenario)}
+			p := point{Scenario: scenario, weight: sampler.ScenarioWeight(sample.Train, component.Number, scenario)}
 			p.x, _ = c.space.Value(0, scenario)
 			p.y, _ = c.space.Value(1, scenario)
 			points = append(points, p)
@@ -129,9 +132,9 @@ func (c *campaign) drawPoints() (points []point) {
 func (c *campaign) measureAndDecide(m model) {
 	c.t.Helper()
 	const ageColumn = 3 // after the value, the spread and the importance weight
-	columns := make([]loop.SampleScores, evidence.MeasuredColumns)
+	columns := make([]evidence.SampleScores, evidence.MeasuredColumns)
 	for i := range columns {
-		columns[i] = loop.SampleScores{
+		columns[i] = evidence.SampleScores{
 			Model:     cmp.Or(c.policy.Objective, evidence.UnseenFailures),
 			View:      evidence.Measured,
 			Codes:     make([][]loop.Code, 3),
@@ -416,9 +419,9 @@ func outcomesBySize(mastered int) (e loop.Evidence) {
 		line := evidence.Line{
 			Codes:  []loop.Code{0, 0, loop.Code(level)},
 			Rows:   20,
-			Weight: loop.MicroUnits,
-			Source: loop.SourceMixture,
-			Origin: loop.Synthetic,
+			Weight: evidence.MicroUnits,
+			Source: space.SourceMixture,
+			Origin: evidence.Synthetic,
 		}
 		if level >= mastered {
 			line.Failures = 15

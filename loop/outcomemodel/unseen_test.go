@@ -8,7 +8,9 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -39,7 +41,7 @@ func isLargest(p point) bool  { return p.size() == largest }
 func isInCorner(p point) bool { return p.x+p.y > 1.5 } // an eighth of the space
 
 func (c *campaign) isSteered() bool {
-	return lists.Count(c.round.Components, func(c loop.Component) bool { return c.Reason != nil }) > 0
+	return lists.Count(c.round.Components, func(c space.Component) bool { return c.Reason != nil }) > 0
 }
 
 func TestFailuresOnUnseenSamplesSteerASmallRound(t *testing.T) {
@@ -60,7 +62,7 @@ func TestAClassThatFailsOnUnseenSamplesGetsMore(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newTestedCampaign(t, "")
-			c.space.Factors[2].Kind = loop.Categorical
+			c.space.Factors[2].Kind = space.Categorical
 			c.budget.Train = 2000
 			prepare(c)
 
@@ -107,8 +109,8 @@ func TestSlicesStandInForAFocusThatARoundCannotHave(t *testing.T) {
 	}
 }
 
-func scoresByX(points []point) loop.SampleScores {
-	scores := loop.SampleScores{Model: "m@1", Scored: int64(len(points))}
+func scoresByX(points []point) evidence.SampleScores {
+	scores := evidence.SampleScores{Model: "m@1", Scored: int64(len(points))}
 	scores.Values = lists.Map(points, func(p point) float64 { return p.x })
 	for f := range points[0].Codes {
 		scores.Codes = append(scores.Codes, lists.Map(points, func(p point) loop.Code { return p.Codes[f] }))

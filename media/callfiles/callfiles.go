@@ -18,6 +18,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 	LabelsMember = "hone-call-labels.zip"
 
 	// maxBytes bounds the files of one call.
-	maxBytes = loop.MaxSampleBytes / 4
+	maxBytes = sample.MaxSampleBytes / 4
 	// If the archives of all samples would exceed maxRepeatedBytes, only some have the files, but at least minCopies.
 	maxRepeatedBytes = 4 << 20
 	minCopies        = 4

@@ -25,7 +25,7 @@ func isClass(f loop.Factor) bool {
 		return false
 	case textWords.hasLastOf(f.Name):
 		return !hasWords // a single character is a class
-	case f.Kind == loop.Numeric:
+	case f.Kind == space.Numeric:
 		return f.Integer && namesClass(f.Name)
 	case lists.Count(levels, isNumber) < len(levels):
 		return true
@@ -62,8 +62,8 @@ func (l *Labels) factorInDoubt() string {
 		}
 	}
 
-	usesMeasure := func(rule loop.DerivedRule) bool {
-		return slices.ContainsFunc(rule.When, func(set loop.LevelSet) bool {
+	usesMeasure := func(rule space.DerivedRule) bool {
+		return slices.ContainsFunc(rule.When, func(set space.LevelSet) bool {
 			return !isClass(l.space.Factors[set.Factor])
 		})
 	}

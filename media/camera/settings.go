@@ -18,7 +18,7 @@ func settingsOf(s *loop.Space, scenario loop.Scenario) Settings {
 		case f.Camera == "" || !code.IsLevel():
 		case f.Levels[code].Name == space.CameraOn && space.FindCameraParameter(f.Camera).Switch:
 			settings[f.Camera] = 1
-		case f.Kind == loop.Numeric:
+		case f.Kind == space.Numeric:
 			settings[f.Camera], _ = s.Value(i, scenario)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 )
 
 // PerUnit reports whether a generator's command reads its scenarios from a file.
@@ -17,8 +18,8 @@ func (c *Command) PerUnit() bool { return c.Passes("scenarios", "scenarios.csv",
 // Loops reports whether a generator's command makes a block of samples in one call. It does if it has {count}, unless
 // that is a factor or a label of the space.
 func (c *Command) Loops(space *loop.Space) bool {
-	isTaken := slices.ContainsFunc(space.Columns(), func(column loop.Column) bool { return column.Name == "count" })
-	isLabel := slices.ContainsFunc(space.Derived, func(label loop.Derived) bool { return label.Name == "count" })
+	isTaken := slices.ContainsFunc(space.Columns(), func(column loopspace.Column) bool { return column.Name == "count" })
+	isLabel := slices.ContainsFunc(space.Derived, func(label loopspace.Derived) bool { return label.Name == "count" })
 	return !isTaken && !isLabel && !c.PerUnit() && c.Passes("count") && c.Passes("dir")
 }
 
@@ -49,7 +50,7 @@ func (c *Command) CheckSpace(space *loop.Space, dir string) (warning string, _ e
 		f := &space.Factors[column.Factor]
 		switch {
 		case f.Camera != "":
-		case f.Kind == loop.Numeric || f.Assets != nil:
+		case f.Kind == loopspace.Numeric || f.Assets != nil:
 			levels[f.Name] = []string{"0", "1"}
 		default:
 			levels[f.Name] = column.Levels
@@ -99,7 +100,7 @@ func (c *Command) SplitWarning(space *loop.Space) string {
 	values := map[string][]string{}
 	for _, column := range space.Columns() {
 		f := &space.Factors[column.Factor]
-		if f.Kind != loop.Numeric && f.Assets == nil {
+		if f.Kind != loopspace.Numeric && f.Assets == nil {
 			values[f.Name] = slices.Clone(column.Levels)
 		}
 		if f.When != nil && !strings.Contains(c.line, "{"+f.Name+"?") {

@@ -4,11 +4,11 @@ import (
 	"fmt"
 
 	"hone/internal/humanize"
-	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // Interval formats a rate and its bounds as percentages, or returns "" if there is no estimate.
-func Interval(rate *loop.Interval) string {
+func Interval(rate *evidence.Interval) string {
 	if rate == nil {
 		return ""
 	}

@@ -19,6 +19,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/imagefile"
 	"hone/runner/project"
 )
@@ -217,8 +218,8 @@ func (in *Intake) choose(c *Camera, fresh []photograph) {
 }
 
 func (p photograph) read(dir string) ([]loop.Member, error) {
-	if p.size > loop.MaxSampleBytes {
-		return nil, fmt.Errorf("exceeds the limit of %s", humanize.Size(loop.MaxSampleBytes))
+	if p.size > sample.MaxSampleBytes {
+		return nil, fmt.Errorf("exceeds the limit of %s", humanize.Size(sample.MaxSampleBytes))
 	}
 	content, err := os.ReadFile(filepath.Join(dir, p.name))
 	return []loop.Member{{Ext: strings.ToLower(filepath.Ext(p.name)[1:]), Bytes: content}}, err

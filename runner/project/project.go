@@ -19,6 +19,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/space"
 	"hone/program/placeholder"
 	"hone/spec"
@@ -38,7 +39,7 @@ type Project struct {
 	Dir                                 string // as the user wrote it, for messages
 	SpaceFile, PolicyFile, CampaignFile Document
 	SettingsFile                        Document      // hone.yaml
-	Policy                              loop.Policy   // zero without a policy.yaml
+	Policy                              decide.Policy // zero without a policy.yaml
 	BaseCampaign                        loop.Campaign // the parsed campaign
 	Space                               loop.Space
 	EvenTarget                          bool // whether the space's target gives all levels of a factor the same share

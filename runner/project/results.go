@@ -8,7 +8,6 @@ import (
 	"hone/dataio/summary"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/space"
 )
 
@@ -66,7 +65,7 @@ func (s *Script) labelledData() []string {
 }
 
 // ReportedMetrics returns the metrics of the task that the training script reports.
-func (p *Project) ReportedMetrics() []loop.Metric {
+func (p *Project) ReportedMetrics() []space.Metric {
 	if task := space.VerdictTask(&p.Space); task != nil {
 		return task.Metrics
 	}

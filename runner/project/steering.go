@@ -8,6 +8,7 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/decide"
+	"hone/loop/evidence"
 )
 
 // This file decides which sets steer, and which arms train in every round: only those whose models steer.
@@ -106,7 +107,7 @@ func (p *Project) steeringSets() (entries []loop.LearnFrom) {
 
 	namesTrainingSet := slices.ContainsFunc(stated, func(l loop.LearnFrom) bool { return l.EvalSet == base.Name })
 	ownSets := []string{base.Name}
-	if namesTrainingSet || 2*len(stated) > loop.MaxLearned {
+	if namesTrainingSet || 2*len(stated) > evidence.MaxLearned {
 		ownSets = []string{loop.EvaluationSet(base.Name)}
 	} else if base.Evaluation.Samples() > 0 {
 		ownSets = []string{loop.EvaluationSet(base.Name), base.Name}

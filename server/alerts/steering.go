@@ -9,8 +9,8 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/monitoring"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/server/history"
 )
@@ -49,7 +49,7 @@ func steeringOf(s *state.State, line *history.Line) (out steering) {
 	version, _ := s.Space(c.Campaign.Space, round.SpaceVersion)
 	for _, component := range round.Components {
 		isForFailures := component.Reason != nil && component.Reason.Protected == 0 && !component.Reason.Asked
-		if component.Domain != loop.Train || !isForFailures || component.Quota == 0 || len(component.Slice) == 0 {
+		if component.Domain != sample.Train || !isForFailures || component.Quota == 0 || len(component.Slice) == 0 {
 			continue
 		}
 

@@ -30,7 +30,7 @@ type change struct {
 	round               int
 	kind, before, after string
 	author, reason      string
-	difference          []loop.PolicyChange
+	difference          []decide.PolicyChange
 }
 
 // history is what the state has on one campaign. It stays valid after the state has changed.
@@ -64,7 +64,7 @@ func Read(s *state.State) func() []map[string]any {
 					"after":      c.after,
 					"author":     c.author,
 					"reason":     c.reason,
-					"difference": abbreviated(lists.Map(c.difference, loop.PolicyChange.String)),
+					"difference": abbreviated(lists.Map(c.difference, decide.PolicyChange.String)),
 				})
 			}
 		}
@@ -100,7 +100,7 @@ func (h *history) policy(name string, version int) state.PolicyVersion {
 }
 
 func (h *history) ofPolicy() (all []change) {
-	var previous *loop.Policy
+	var previous *decide.Policy
 	for _, a := range h.Amendments {
 		next := h.policy(a.Policy, a.PolicyVersion)
 		if next.Policy == nil {
@@ -190,7 +190,7 @@ func (h *history) ofFollowedTarget() (all []change) {
 		follows := decide.FollowedObservations(round, r.Decided.Budget) != nil
 		previous := h.spaces[h.rounds[max(0, i-1)].Decided.Round.SpaceVersion-1].Space
 
-		var moves []loop.PolicyChange
+		var moves []decide.PolicyChange
 		for f, factor := range s.Factors {
 			// Other levels move a factor's shares too, and that change of the space has its own row.
 			hasOtherLevels := previous != s && !hasFactorWithLevels(previous, factor)
@@ -202,7 +202,7 @@ func (h *history) ofFollowedTarget() (all []change) {
 				case math.Abs(share-before) >= minTargetMove:
 					reported[level] = share
 					moves = append(moves,
-						loop.PolicyChange{Key: level, From: humanize.Percent(before), To: humanize.Percent(share)})
+						decide.PolicyChange{Key: level, From: humanize.Percent(before), To: humanize.Percent(share)})
 				}
 			}
 		}
@@ -211,8 +211,8 @@ func (h *history) ofFollowedTarget() (all []change) {
 				at:         r.At,
 				round:      i + 1,
 				kind:       "target",
-				before:     abbreviated(lists.Map(moves, func(m loop.PolicyChange) string { return m.Key + " " + m.From })),
-				after:      abbreviated(lists.Map(moves, func(m loop.PolicyChange) string { return m.Key + " " + m.To })),
+				before:     abbreviated(lists.Map(moves, func(m decide.PolicyChange) string { return m.Key + " " + m.From })),
+				after:      abbreviated(lists.Map(moves, func(m decide.PolicyChange) string { return m.Key + " " + m.To })),
 				author:     state.SystemAuthor,
 				reason:     "follow_deployment: the observations have changed",
 				difference: moves,

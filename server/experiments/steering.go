@@ -52,7 +52,7 @@ func readHistory(s *state.State, campaign string) (h history) {
 	}
 
 	policy := stored.Policy
-	defaults := loop.DefaultPolicy()
+	defaults := decide.DefaultPolicy()
 	budget := last.Decided.BudgetOf(c.Campaign)
 	h.isUntilted = policy.TiltStrength != nil && *policy.TiltStrength == 0
 	h.disabled = lists.Filter(decide.Signals, func(signal *decide.Signal) bool {

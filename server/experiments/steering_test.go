@@ -9,38 +9,41 @@ import (
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/roundnote"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
 // historyOf returns a campaign c whose rounds have one training component each.
-func historyOf(components ...loop.Component) history {
+func historyOf(components ...space.Component) history {
 	h := history{campaign: loop.Campaign{Name: "c"}}
 	for i, c := range components {
-		c.Domain = loop.Train
+		c.Domain = sample.Train
 		c.Quota = 1
-		h.rounds = append(h.rounds, &loop.Round{Number: i + 1, Strategy: loop.StrategyHone, Components: []loop.Component{c}})
+		h.rounds = append(h.rounds, &loop.Round{Number: i + 1, Strategy: decide.StrategyHone, Components: []space.Component{c}})
 	}
 	return h
 }
 
 func TestEachSignalIsNamedWithItsRoundsAndSets(t *testing.T) {
-	base := loop.Component{}
-	replay := loop.Component{Replay: true}
-	inSlice := func(reason loop.Reason) loop.Component { return loop.Component{Slice: loop.Slice{{}}, Reason: &reason} }
+	base := space.Component{}
+	replay := space.Component{Replay: true}
+	inSlice := func(reason space.Reason) space.Component {
+		return space.Component{Slice: loop.Slice{{}}, Reason: &reason}
+	}
 	tilted := historyOf(base, base)
 	tilted.campaign.TiltBy = loop.LikenessGate
 	tilted.rounds[1].Tilt = &space.Tilt{Models: []string{"m@1", loop.LikenessGate}}
 
 	for want, histories := range map[string][]history{
-		"": {historyOf(base, inSlice(loop.Reason{Protected: .1, Failures: 9}), inSlice(loop.Reason{Asked: true}))},
+		"": {historyOf(base, inSlice(space.Reason{Protected: .1, Failures: 9}), inSlice(space.Reason{Asked: true}))},
 		`The failures on real examples in the set "val" steered round 2 (1 of 2 seeds), rounds 3 to 4.`: {
 			historyOf(base, base, replay, replay), historyOf(base, replay, replay, replay),
 		},
 		`The failing slices in the set "c.eval" and the set "val" steered round 2.`: {
-			historyOf(base, inSlice(loop.Reason{Value: 1})),
+			historyOf(base, inSlice(space.Reason{Value: 1})),
 		},
 		"The photographs steered round 2. The model's sample scores steered round 2.": {tilted},
-		"The policy's curriculum steered round 1.":                                    {historyOf(loop.Component{Over: space.OverCurriculum})},
+		"The policy's curriculum steered round 1.":                                    {historyOf(space.Component{Over: space.OverCurriculum})},
 	} {
 		steering := describeSteering(histories, []string{"c.eval", "val"})
 
@@ -51,8 +54,8 @@ func TestEachSignalIsNamedWithItsRoundsAndSets(t *testing.T) {
 }
 
 func TestAnUnsteeredCampaignIsToldWhatToChange(t *testing.T) {
-	twoRounds := historyOf(loop.Component{}, loop.Component{})
-	noted := historyOf(loop.Component{}, loop.Component{})
+	twoRounds := historyOf(space.Component{}, space.Component{})
+	noted := historyOf(space.Component{}, space.Component{})
 	noted.rounds[1].CodedNotes = []roundnote.Note{roundnote.ClassesUnmatched.With(4, "part")}
 
 	restricted := twoRounds
@@ -62,7 +65,7 @@ func TestAnUnsteeredCampaignIsToldWhatToChange(t *testing.T) {
 		history history
 		results earlierResults
 	}{
-		"Set rounds":               {historyOf(loop.Component{}), earlierResults{}},
+		"Set rounds":               {historyOf(space.Component{}), earlierResults{}},
 		"a second evaluation set":  {twoRounds, earlierResults{otherSets: []string{"test"}}},
 		`"test": name one`:         {twoRounds, earlierResults{otherSets: []string{"dev", "test"}}},
 		"after each round":         {twoRounds, earlierResults{learnedSets: []string{"dev"}}},

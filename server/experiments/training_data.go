@@ -8,8 +8,8 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/verdicts"
 )
@@ -109,5 +109,5 @@ func samplesOf(s *state.State, e *state.ExperimentView, member state.Member) uin
 		return version.Samples
 	}
 	c, _ := s.Campaign(member.Campaign)
-	return c.Domains[loop.Train].Committed
+	return c.Domains[sample.Train].Committed
 }

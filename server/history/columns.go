@@ -71,8 +71,8 @@ func scenarioOf(s *loop.Space) string { return strings.Join(columnsOf(factorsOf(
 // metric of that name replaces.
 func HasClasses(s *loop.Space) bool {
 	names := slices.Concat(space.FactorNames(s),
-		lists.Map(s.Derived, func(d loop.Derived) string { return d.Name }),
-		lists.Map(s.Metrics(), func(m loop.Metric) string { return m.Name }))
+		lists.Map(s.Derived, func(d space.Derived) string { return d.Name }),
+		lists.Map(s.Metrics(), func(m space.Metric) string { return m.Name }))
 	return !slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, LabelColumn) })
 }
 

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 )
 
@@ -276,7 +277,7 @@ func TestReplacementsPassAdmissionC36(t *testing.T) {
 				session := w.Join("gpu")
 				w.generate(session, 30)
 				w.Must("POST", "/v1/campaigns", strings.Replace(priced("newer", 100, learning+"money: 70"), "shapes", "other", 1))
-				name := loop.Name{Domain: loop.Train, Round: 1}
+				name := loop.Name{Domain: sample.Train, Round: 1}
 				kept, err := w.View.SamplesByDigest(t.Context(), []loop.Digest{coordinatortest.SampleDigest("c", name)}, 0)
 				if err != nil || len(kept) != 1 {
 					t.Fatal(kept, err)

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 )
 
@@ -24,10 +25,10 @@ func (w *world) stageImport(name string, examples ...[2]string) api.Import {
 	for unit := range slices.Chunk(examples, 2) {
 		var bundle []byte
 		var rows bytes.Buffer
-		u := api.ImportedUnit(name, loop.Evaluation, first, len(unit))
+		u := api.ImportedUnit(name, sample.Evaluation, first, len(unit))
 		for i, x := range unit {
 			before := len(bundle)
-			longer, digest, err := loop.AppendSample(bundle, u.Name(i).Key(), []loop.Member{{Ext: "txt", Bytes: []byte(x[0])}})
+			longer, digest, err := sample.AppendSample(bundle, u.Name(i).Key(), []loop.Member{{Ext: "txt", Bytes: []byte(x[0])}})
 			if err != nil {
 				w.T.Fatal(err)
 			}

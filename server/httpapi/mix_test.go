@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 )
 
@@ -72,7 +73,7 @@ func TestMixture(t *testing.T) {
 			}
 		}
 
-		evaluated := slices.IndexFunc(w.View.Rows(), func(r loop.SampleRow) bool { return r.Name.Domain == loop.Evaluation })
+		evaluated := slices.IndexFunc(w.View.Rows(), func(r loop.SampleRow) bool { return r.Name.Domain == sample.Evaluation })
 		w.Revoke(w.View.Rows()[evaluated])
 		w.Must("POST", "/v1/datasets/both/1/retire", `{"author":"bob","reason":"too few"}`)
 		if shown := w.Must("GET", "/v1/datasets/both/1", ""); !strings.Contains(shown, "1 of its samples was withdrawn after it was published; it is retired by bob: too few") {

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 	"hone/tests/long"
 )
@@ -109,7 +110,7 @@ func TestProposeAmendApprove(t *testing.T) {
 		}
 		own := uint64(0)
 		for i := range r.Round.Components {
-			if c := &r.Round.Components[i]; c.Domain == loop.Train && c.Slice.Equal(loop.Slice{{Factor: 0, Level: 0}}) {
+			if c := &r.Round.Components[i]; c.Domain == sample.Train && c.Slice.Equal(loop.Slice{{Factor: 0, Level: 0}}) {
 				own = c.Quota
 				if c.Reason.Pin == nil || c.Reason.Pin.Author != "ann" {
 					t.Errorf("the round does not say who pinned: %+v", c.Reason)

@@ -11,6 +11,8 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 	"hone/tests/coordinatortest"
 )
 
@@ -145,7 +147,7 @@ func TestMakeCampaign(t *testing.T) {
 
 			var space *loop.Space
 			w.Node.View(func(s *state.State) { v, _ := s.Space("lab", 1); space = v.Space })
-			sampler, err := loop.NewSampler(space, &round)
+			sampler, err := loopspace.NewSampler(space, &round)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -153,14 +155,14 @@ func TestMakeCampaign(t *testing.T) {
 			keys, rows := w.rowsOfVersion("m@1")
 			low := 0
 			for i, r := range rows {
-				scenario, err := sampler.Scenario(loop.Train, r.Component, r.Index)
+				scenario, err := sampler.Scenario(sample.Train, r.Component, r.Index)
 				if want := api.Describe(space, scenario); err != nil || fmt.Sprint(r.Described) != fmt.Sprint(want) {
 					t.Errorf("%s shows %v, but should %v, %v", keys[i], r.Described, want, err)
 				}
-				if r.Seed != loop.SampleSeed(round.Seed, loop.Name{Round: 1, Component: r.Component, Index: r.Index, Attempt: r.Attempt}) {
+				if r.Seed != sample.SampleSeed(round.Seed, loop.Name{Round: 1, Component: r.Component, Index: r.Index, Attempt: r.Attempt}) {
 					t.Errorf("%s has seed %d", keys[i], r.Seed)
 				}
-				if c := round.Find(loop.Train, r.Component); len(c.Slice) == 1 && r.Scenario["light"] == "low" {
+				if c := round.Find(sample.Train, r.Component); len(c.Slice) == 1 && r.Scenario["light"] == "low" {
 					low++
 				}
 			}

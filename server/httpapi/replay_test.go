@@ -11,6 +11,8 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/tests/coordinatortest"
 )
 
@@ -26,7 +28,7 @@ func failing(dark int64) func(loop.EvidenceQuery) (loop.Evidence, error) {
 		for light := range int64(2) {
 			for glove := range loop.Code(2) {
 				failures := 2 + (1-light)*dark
-				e.Append(loop.Line{Codes: []loop.Code{loop.Code(light), glove}, Source: loop.SourceTarget, Origin: loop.Synthetic,
+				e.Append(evidence.Line{Codes: []loop.Code{loop.Code(light), glove}, Source: space.SourceTarget, Origin: evidence.Synthetic,
 					Rows: 100, Failures: failures, Loss: failures * 1_000_000})
 			}
 		}
@@ -73,7 +75,7 @@ func TestReplay(t *testing.T) {
 				t.Errorf("round %d: %+v", n, r)
 			}
 		}
-		if !slices.ContainsFunc(w.decided(2).Round.Components, func(c loop.Component) bool { return len(c.Slice) > 0 }) {
+		if !slices.ContainsFunc(w.decided(2).Round.Components, func(c space.Component) bool { return len(c.Slice) > 0 }) {
 			t.Fatal("nothing was boosted: there is little to compare")
 		}
 		if answer := w.Request("POST", "/v1/campaigns/c/rounds/3/replay", ""); answer.Code != 404 {

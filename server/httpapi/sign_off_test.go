@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/coordinatortest"
 )
 
@@ -87,7 +88,7 @@ func TestSignOffC32(t *testing.T) {
 						t.Errorf("there is no round %d", number)
 						return
 					}
-					boosted = slices.ContainsFunc(round.Decided.Round.Components, func(c loop.Component) bool { return c.Slice.Equal(all[0].Slice) })
+					boosted = slices.ContainsFunc(round.Decided.Round.Components, func(c space.Component) bool { return c.Slice.Equal(all[0].Slice) })
 					notes = strings.Join(round.Decided.Round.Notes, " ")
 				})
 				return boosted, notes

@@ -13,6 +13,7 @@ import (
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/tests/coordinatortest"
 	"hone/tests/long"
 )
@@ -47,11 +48,11 @@ func drawCampaign(seed uint64) randomCampaign {
 // evidence answers a query as a view would: nuts and large parts fail, and dark samples score high.
 func (c randomCampaign) evidence(q loop.EvidenceQuery) (e loop.Evidence, _ error) {
 	random := rand.New(rand.NewPCG(uint64(q.LastRound), uint64(len(q.Models))))
-	table := loop.SampleScores{Codes: make([][]loop.Code, 3), Positions: make([][]uint8, 3)}
+	table := evidence.SampleScores{Codes: make([][]loop.Code, 3), Positions: make([][]uint8, 3)}
 	var failures, scores []float64
 	for i := range 600 {
 		codes := []loop.Code{loop.Code(i % 3), loop.Code(i / 3 % 2 * 2), loop.Code(random.IntN(3))}
-		line := loop.Line{Codes: codes, Source: loop.SourceTarget, Origin: loop.Real, Rows: 1}
+		line := evidence.Line{Codes: codes, Source: space.SourceTarget, Origin: evidence.Real, Rows: 1}
 		if (codes[0] == 0 || codes[2] == 2) && random.IntN(3) == 0 {
 			line.Failures = 1
 		}
@@ -80,7 +81,7 @@ func (c randomCampaign) evidence(q loop.EvidenceQuery) (e loop.Evidence, _ error
 	measured := q.Objective
 	if q.FollowFailures && measured == "" {
 		measured = evidence.UnseenFailures
-		e.Classes = []loop.ClassResults{{Factor: "part", Rows: []int64{200, 200, 200}, Values: []float64{.33, .1, .1}}}
+		e.Classes = []evidence.ClassResults{{Factor: "part", Rows: []int64{200, 200, 200}, Values: []float64{.33, .1, .1}}}
 	}
 	if measured != "" {
 		add(measured, evidence.Measured, failures)

@@ -15,7 +15,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/schedule"
-	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/coordinatortest"
 	"hone/tests/long"
 )
@@ -250,7 +250,7 @@ func TestWaitForARoundOfAClosedCampaign(t *testing.T) {
 			w.Campaign(coordinatortest.FourRounds + "evaluation: {target: 10}\n")
 			s := w.Join("ann")
 			for _, u := range w.Next(s, 2) {
-				if made && u.Domain == loop.Train {
+				if made && u.Domain == sample.Train {
 					w.Accepted(s, "ann", u)
 				}
 			}

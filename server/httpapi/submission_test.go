@@ -10,7 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/internal/lists"
-	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/spec"
 	"hone/tests/coordinatortest"
 	"hone/tests/long"
@@ -53,7 +53,7 @@ func (w *world) valuesOf(factor string) (values []any) {
 		w.T.Fatal(err)
 	}
 	round := &w.decided(1).Round
-	sampler, err := loop.NewSampler(&space, round)
+	sampler, err := loopspace.NewSampler(&space, round)
 	if err != nil {
 		w.T.Fatal(err)
 	}

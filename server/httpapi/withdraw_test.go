@@ -10,6 +10,8 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/tests/coordinatortest"
 )
 
@@ -93,7 +95,7 @@ func TestOutcomesOfWithdrawn(t *testing.T) {
 		w.Must("POST", "/v1/samples/withdraw", fmt.Sprintf(`{"digests":[%q]}`, rows[0].Digest))
 		found := find()
 		one := found[rows[0].Digest]
-		if len(found) != 1 || one.Domain != loop.Evaluation || one.Source != "" || one.SpaceVersion != 1 || len(one.Scenario.Codes) == 0 || slices.ContainsFunc(one.Scenario.Codes, func(c loop.Code) bool { return c != loop.Unknown }) {
+		if len(found) != 1 || one.Domain != sample.Evaluation || one.Source != "" || one.SpaceVersion != 1 || len(one.Scenario.Codes) == 0 || slices.ContainsFunc(one.Scenario.Codes, func(c loop.Code) bool { return c != space.Unknown }) {
 			t.Errorf("%+v", found)
 		}
 	})

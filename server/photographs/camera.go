@@ -20,7 +20,7 @@ const followingRounds = 4
 
 // outsideCamera reports the respects in which the samples have not reached the photographs, in a round with the given
 // budget and in the comparisons before it.
-func outsideCamera(s *state.State, current *loop.Space, budget *loop.Budget) Problem {
+func outsideCamera(s *state.State, current *loop.Space, budget *space.Budget) Problem {
 	c, exists := s.CampaignSpec(budget.Campaign)
 	latest, hasCompared := wholeImages(budget)
 	if !exists || !hasCompared || !space.HasCamera(current) {
@@ -80,6 +80,6 @@ func outsideCamera(s *state.State, current *loop.Space, budget *loop.Budget) Pro
 }
 
 // wholeImages returns the record of the whole images that have steered a round, if any have.
-func wholeImages(b *loop.Budget) (space.RecentPhotographs, bool) {
+func wholeImages(b *space.Budget) (space.RecentPhotographs, bool) {
 	return lists.First(b.Photographs, func(p space.RecentPhotographs) bool { return !p.Objects && len(p.Used) > 0 })
 }

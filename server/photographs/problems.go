@@ -9,7 +9,6 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/space"
 )
 
@@ -58,7 +57,7 @@ func Problems(s *state.State, c *state.Campaign, now time.Time) (problems []Prob
 
 // lastComparison returns the budget of the latest round that whole images have steered in the campaign's present space,
 // or else an empty one.
-func lastComparison(s *state.State, c *state.Campaign) *loop.Budget {
+func lastComparison(s *state.State, c *state.Campaign) *space.Budget {
 	for number := c.Round; number > max(0, c.Round-maxComparisonAge); number-- {
 		round, _ := s.Round(c.Campaign.Name, number)
 		if round.Decided.Round.SpaceVersion != c.SpaceVersion {
@@ -68,7 +67,7 @@ func lastComparison(s *state.State, c *state.Campaign) *loop.Budget {
 			return round.Decided.Budget
 		}
 	}
-	return new(loop.Budget)
+	return new(space.Budget)
 }
 
 // overdue reports a dataset whose imports have stopped. versions has the newest first.

@@ -18,7 +18,7 @@ const (
 
 // Add says which photographs have steered a round, and how its tilt differs from the previous round's. The round need
 // not have opened, and its budget may be nil.
-func Add(out *api.Decision, s *state.State, current *loop.Space, round *loop.Round, budget *loop.Budget) {
+func Add(out *api.Decision, s *state.State, current *loop.Space, round *loop.Round, budget *space.Budget) {
 	if budget == nil {
 		return
 	}
@@ -44,7 +44,7 @@ func Add(out *api.Decision, s *state.State, current *loop.Space, round *loop.Rou
 }
 
 // tiltMoves applies two tilts to one base, and returns the levels that differ most, the largest rise first.
-func tiltMoves(s *loop.Space, base []loop.Marginal, before, after *loop.Tilt) []api.TargetMove {
+func tiltMoves(s *loop.Space, base []space.Marginal, before, after *space.Tilt) []api.TargetMove {
 	from := tiltedLevels(s, base, before)
 	to := tiltedLevels(s, base, after)
 
@@ -75,8 +75,8 @@ func tiltMoves(s *loop.Space, base []loop.Marginal, before, after *loop.Tilt) []
 }
 
 // tiltedLevels returns the probabilities of the tilted levels in the whole base. The tilt may be nil.
-func tiltedLevels(s *loop.Space, base []loop.Marginal, tilt *loop.Tilt) map[space.Predicate]loop.TiltedLevel {
-	levels := map[space.Predicate]loop.TiltedLevel{}
+func tiltedLevels(s *loop.Space, base []space.Marginal, tilt *space.Tilt) map[space.Predicate]space.TiltedLevel {
+	levels := map[space.Predicate]space.TiltedLevel{}
 	if tilt == nil {
 		return levels
 	}

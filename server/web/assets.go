@@ -5,6 +5,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 type assetsView struct {
@@ -46,7 +47,7 @@ func loadAssets(r *request) (page, error) {
 }
 
 func withdrawAsset(r *request) (result, error) {
-	digest, err := loop.ParseDigest(r.PathValue("digest"))
+	digest, err := sample.ParseDigest(r.PathValue("digest"))
 	if err != nil {
 		return result{}, err
 	}

@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -36,7 +37,7 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		level := fmt.Sprintf("level-%d", i)
 		slice, name := map[string]string{"part": level}, "part="+level
 		levels = append(levels, fmt.Sprintf("%s: %g", level, 1/float64(n)))
-		decision.Components = append(decision.Components, api.Component{Domain: "train", Name: name, Slice: slice, Share: 0.1, Reason: &loop.Reason{Sentence: strings.Repeat("why ", 60)}})
+		decision.Components = append(decision.Components, api.Component{Domain: "train", Name: name, Slice: slice, Share: 0.1, Reason: &space.Reason{Sentence: strings.Repeat("why ", 60)}})
 		decision.Tilt.Levels = append(decision.Tilt.Levels, api.TiltedLevel{Factor: "part", Level: level, From: 0.1, To: 0.2, Rank: 0.71})
 		decision.Tilt.Within = append(decision.Tilt.Within, api.TiltedLevel{Factor: "light", Level: "low", Stratum: name, From: 0.1, To: 0.2})
 		preview.Slices = append(preview.Slices, api.ShareChange{Name: name, Slice: slice, To: 0.1})

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/loop"
+	"hone/loop/space"
 	"hone/report"
 )
 
@@ -68,7 +68,7 @@ func (f *campaignFrame) coverage(ctx context.Context) (view coverageMap, err err
 		for j, covered := range cells {
 			slice := map[string]string{response.Rows: response.RowLevels[i], response.Columns: response.ColumnLevels[j]}
 			maps.DeleteFunc(slice, func(_, level string) bool {
-				return level == report.OtherLevels || level == loop.AbsentName
+				return level == report.OtherLevels || level == space.AbsentName
 			})
 
 			view.Grid[i] = append(view.Grid[i], coverageCell{

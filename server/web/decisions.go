@@ -13,6 +13,8 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/server/resultcache"
 	"hone/spec"
 )
@@ -274,7 +276,7 @@ func rulingAction(
 		if err != nil {
 			return result{}, err
 		}
-		digest, err := loop.ParseDigest(r.PostFormValue("digest"))
+		digest, err := sample.ParseDigest(r.PostFormValue("digest"))
 		if err == nil {
 			_, err = send(r, round, api.Rule{Digest: digest, Steer: r.steer()})
 		}
@@ -301,13 +303,13 @@ func sendAmendment(r *request, round int, rule api.Rule) (api.Proposal, error) {
 
 	amend := api.Amend{Rule: rule}
 	if r.PostFormValue("ban") != "" {
-		amend.Bans = []loop.Override{{Slice: slice}}
+		amend.Bans = []space.Override{{Slice: slice}}
 	} else {
 		share, err := r.postedShare()
 		if err != nil {
 			return api.Proposal{}, err
 		}
-		amend.Pins = []loop.Override{{Slice: slice, Share: share}}
+		amend.Pins = []space.Override{{Slice: slice, Share: share}}
 	}
 	return r.API.AmendRound(r.Context(), r.PathValue("name"), round, amend)
 }

@@ -9,6 +9,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/verdicts"
 )
 
@@ -49,7 +51,7 @@ const maxExampleOutcomes = 40
 
 // loadExample loads the page of the sample that the path names by its space and digest.
 func loadExample(r *request) (page, error) {
-	digest, err := loop.ParseDigest(r.PathValue("digest"))
+	digest, err := sample.ParseDigest(r.PathValue("digest"))
 	if err != nil {
 		return page{}, err
 	}
@@ -97,10 +99,10 @@ func loadExample(r *request) (page, error) {
 	for i, cell := range row.Values {
 		value, known := cell.(string)
 		factor := tables.Space.Factors[i]
-		if x, err := strconv.ParseFloat(value, 64); err == nil && factor.Kind == loop.Numeric {
+		if x, err := strconv.ParseFloat(value, 64); err == nil && factor.Kind == space.Numeric {
 			value = formatSignificant(x)
 		}
-		if known && value != loop.AbsentName {
+		if known && value != space.AbsentName {
 			v.Sample.Facts = append(v.Sample.Facts, sampleFact{Name: factor.Name, Value: value})
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 	"hone/server/resultcache"
 	"hone/spec"
 	"hone/verdicts"
@@ -128,7 +130,7 @@ func (v *examplesView) draw(
 
 	var digests []loop.Digest
 	for _, listed := range examples {
-		if digest, err := loop.ParseDigest(listed.Digest); err == nil {
+		if digest, err := sample.ParseDigest(listed.Digest); err == nil {
 			digests = append(digests, digest)
 		}
 	}
@@ -195,8 +197,8 @@ func caption(space *loop.Space, levels []string) string {
 	var names, bins []string
 	for f, level := range levels {
 		switch {
-		case level == "" || level == loop.AbsentName:
-		case space.Factors[f].Kind == loop.Numeric:
+		case level == "" || level == loopspace.AbsentName:
+		case space.Factors[f].Kind == loopspace.Numeric:
 			bins = append(bins, space.Factors[f].Name+" "+level)
 		default:
 			names = append(names, level)

@@ -9,8 +9,8 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/roundnote"
+	"hone/loop/sample"
 	"hone/report/describe"
 )
 
@@ -96,7 +96,7 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 	indexByName := map[string]int{}
 	for i := range d.Components {
 		c := &d.Components[i]
-		if c.Domain != loop.Train.String() {
+		if c.Domain != sample.Train.String() {
 			continue
 		}
 

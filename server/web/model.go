@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/report"
 	"hone/verdicts"
 )
@@ -181,7 +182,7 @@ func (v *modelView) addChoices(control string, others []string) {
 		newChoice("set", "On", set, v.allSets),
 		newChoice("vs", "Compare with", control, others, option{Text: "no other model"}),
 	}
-	tasks := lists.Map(v.selection.Space.Tasks, func(task loop.Task) string { return task.Name })
+	tasks := lists.Map(v.selection.Space.Tasks, func(task space.Task) string { return task.Name })
 	if len(tasks) > 1 {
 		choices = append(choices,
 			newChoice("task", "Task", v.r.query("task"), tasks, option{Text: "all tasks together"}))

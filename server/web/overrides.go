@@ -12,6 +12,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 	"hone/spec"
 )
 
@@ -27,12 +29,12 @@ type overrides struct {
 	// differences.
 	Behind  bool
 	Adopt   *form
-	Changes []loop.PolicyChange
+	Changes []decide.PolicyChange
 }
 
 // overrideRow is a pin or a ban in the table. Remove is nil if the visitor may not edit the policy.
 type overrideRow struct {
-	loop.Override
+	space.Override
 	Name, URL string
 	Kind      badge
 	Remove    *form
@@ -52,7 +54,7 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	}
 
 	policy, err := cached(r.Context(), r, immutable, []any{name, latest.Version},
-		func(context.Context) (loop.Policy, error) {
+		func(context.Context) (decide.Policy, error) {
 			return spec.ParsePolicy([]byte(latest.Document))
 		})
 	if err != nil {
@@ -61,7 +63,7 @@ func (f *campaignFrame) policy() (*overrides, error) {
 
 	view := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)}
 	today := int(time.Now().Unix() / (24 * 60 * 60))
-	add := func(list []loop.Override, kind badge, noun string) {
+	add := func(list []space.Override, kind badge, noun string) {
 		view.Omitted += max(0, len(list)-maxRowForms)
 		for _, override := range lists.Head(list, maxRowForms) {
 			row := overrideRow{

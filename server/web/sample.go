@@ -10,6 +10,8 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 	"hone/media/mediafile"
 )
 
@@ -79,7 +81,7 @@ func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoad
 			fact.Value = formatSignificant(x)
 		}
 
-		if item.Scenario[name] != nil && level != loop.AbsentName {
+		if item.Scenario[name] != nil && level != loopspace.AbsentName {
 			fact.URL = withWhere(f.URL+"/samples", []string{name + "=" + level})
 			s.Facts = append(s.Facts, fact)
 		}
@@ -230,7 +232,7 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 
 // withdrawSample handles the form Withdraw. It withdraws only this sample, not others with the same bytes.
 func withdrawSample(r *request) (result, error) {
-	digest, err := loop.ParseDigest(r.PostFormValue("digest"))
+	digest, err := sample.ParseDigest(r.PostFormValue("digest"))
 	if err != nil {
 		return result{}, err
 	}

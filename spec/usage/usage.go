@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Error is an invalid flag or argument.
@@ -23,7 +23,7 @@ func NamedCommand(flag, value string) (name, command string, err error) {
 	name, command, ok := strings.Cut(value, "=")
 	name = strings.TrimSpace(name)
 	command = strings.TrimSpace(command)
-	if !ok || command == "" || !loop.ValidName(name) {
+	if !ok || command == "" || !sample.ValidName(name) {
 		return "", "", Errorf(`--%s is NAME="CMD ...", as in parts="python3 generator.py", not %q`, flag, value)
 	}
 	return name, command, nil

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Gates is a fake gate stage. It accepts every sample for which Reject names no gate.
@@ -179,7 +180,7 @@ func (g *Gates) Import(
 	}
 
 	for i, s := range d.Samples {
-		_, _, digest, err := loop.ReadSample(bundle[s.Offset:s.Offset+s.Length], loop.MaxSampleBytes)
+		_, _, digest, err := sample.ReadSample(bundle[s.Offset:s.Offset+s.Length], sample.MaxSampleBytes)
 		if err != nil || digest != s.Digest {
 			return judged, &loop.Error{Field: "digest", Problem: fmt.Sprintf("%v, %s", err, digest)}
 		}

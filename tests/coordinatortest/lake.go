@@ -21,6 +21,7 @@ import (
 	"hone/api"
 	"hone/internal/partrow"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Lake is an in-memory fake with only the methods that a coordinator needs. Like a real lake, it survives node
@@ -225,7 +226,7 @@ func (l *Lake) StagedUnits(_ context.Context, worker string) ([]loop.Unit, error
 	for key := range l.staged {
 		if rest, ok := strings.CutPrefix(key, worker+"/"); ok {
 			id, _, _ := strings.Cut(rest, "/")
-			all[id], _ = loop.ParseUnit(id)
+			all[id], _ = sample.ParseUnit(id)
 		}
 	}
 	return slices.Collect(maps.Values(all)), nil
@@ -287,7 +288,7 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) (rows []
 		if err != nil {
 			return nil, err
 		}
-		domain, _ := loop.ParseDomain(row.Split)
+		domain, _ := sample.ParseDomain(row.Split)
 		name := loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index}
 		if slices.Contains(names, name) {
 			name.Attempt = row.Attempt

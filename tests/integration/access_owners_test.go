@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/await"
 )
 
@@ -19,7 +20,7 @@ import (
 type attempt struct{ name, query, body string }
 
 func (a attempt) request(route string) string {
-	unit := api.ImportedUnit(a.name, loop.Train, 0, 1).ID()
+	unit := api.ImportedUnit(a.name, sample.Train, 0, 1).ID()
 	path := strings.NewReplacer("{worker}/{unit}/{name}", api.ImportWorker+"/"+unit+"/"+api.ImportRows, "{name}", a.name, "{line}", a.name).Replace(route)
 	return pathParameter.ReplaceAllString(path, "1") + a.query
 }

@@ -15,6 +15,8 @@ import (
 
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // The checker judges a data directory after everything has stopped. It asks no
@@ -125,18 +127,18 @@ func (c *checker) campaign(name string, canonical [][]byte) {
 		}
 
 		train, evaluation := fmt.Sprintf("%s@%d", name, i+1), fmt.Sprintf("%s.eval@%d", name, i+1)
-		if round.Quota(loop.Train) > 0 {
+		if round.Quota(sample.Train) > 0 {
 			m := c.version(train, name)
 			_, rows, _ := bytes.Cut(m.bytes, []byte("\n"))
 			if !bytes.HasPrefix(rows, before) {
 				c.t.Errorf("%s does not begin as the version before it", train)
 			}
-			c.rows(name, train, loop.Train, rounds[:i+1], m.rows[bytes.Count(before, []byte("\n")):], seen)
+			c.rows(name, train, sample.Train, rounds[:i+1], m.rows[bytes.Count(before, []byte("\n")):], seen)
 			before = rows
 		}
 
-		if round.Quota(loop.Evaluation) > 0 {
-			c.rows(name, evaluation, loop.Evaluation, rounds[i:i+1], c.version(evaluation, name+".eval").rows, seen)
+		if round.Quota(sample.Evaluation) > 0 {
+			c.rows(name, evaluation, sample.Evaluation, rounds[i:i+1], c.version(evaluation, name+".eval").rows, seen)
 		}
 
 		for k := range round.Components {
@@ -224,10 +226,10 @@ const drawnAgain = 5
 
 // rows checks rows of a manifest: those of the last of the rounds in a training
 // version, all of an evaluation version.
-func (c *checker) rows(campaign, version string, domain loop.Domain, rounds []loop.Round, rows []manifestRow, seen map[index]bool) {
+func (c *checker) rows(campaign, version string, domain sample.Domain, rounds []loop.Round, rows []manifestRow, seen map[index]bool) {
 	c.t.Helper()
 	round := &rounds[len(rounds)-1]
-	sampler, err := loop.NewSampler(c.history.space, round)
+	sampler, err := space.NewSampler(c.history.space, round)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -295,8 +297,8 @@ func (c *checker) rows(campaign, version string, domain loop.Domain, rounds []lo
 }
 
 // seedOf is C5, from its words.
-func seedOf(campaign uint64, domain loop.Domain, row *manifestRow, attempt int) uint64 {
-	number := map[loop.Domain]uint64{loop.Train: 0, loop.Probe: 1, loop.Evaluation: 2}[domain]
+func seedOf(campaign uint64, domain sample.Domain, row *manifestRow, attempt int) uint64 {
+	number := map[sample.Domain]uint64{sample.Train: 0, sample.Probe: 1, sample.Evaluation: 2}[domain]
 	message := []byte("hone/seed/1")
 	for _, v := range []uint64{campaign, number, uint64(row.Round), uint64(row.Component), row.Index, uint64(attempt)} {
 		message = binary.BigEndian.AppendUint64(message, v)

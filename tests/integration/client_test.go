@@ -22,6 +22,8 @@ import (
 	"hone/api"
 	honecli "hone/cli"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/tests/long"
 )
 
@@ -71,7 +73,7 @@ func hone(t *testing.T, stdin string, args ...string) (code int, stdout, stderr 
 	return code, out.String(), errs.String()
 }
 
-var reason = loop.Reason{
+var reason = space.Reason{
 	Rows: 70, Groups: 64, Failures: 31, Support: 120, Rate: .44, Lower: .33, Upper: .56, Lift: 3.6, Z: 6.2, P: 2e-8, Q: 3.1e-6,
 	Prevalence: .0081, Risk: 5, Damping: .5, Value: .02,
 	Sentence: "light=low ∧ glove=yes fails 3.6 times as often as all of the space: the hand is dark where the glove is.",
@@ -403,7 +405,7 @@ func publish(t *testing.T) *published {
 	p := &published{samples: map[loop.Digest][]byte{}}
 	for i := range 3 {
 		name := loop.Name{Round: 1, Index: uint64(i)}
-		entries, digest, err := loop.AppendSample(nil, name.Key(), []loop.Member{{Ext: "png", Bytes: []byte{byte(i), 9}}, {Ext: "json", Bytes: []byte("{}")}})
+		entries, digest, err := sample.AppendSample(nil, name.Key(), []loop.Member{{Ext: "png", Bytes: []byte{byte(i), 9}}, {Ext: "json", Bytes: []byte("{}")}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,6 +28,7 @@ import (
 	"hone/gpuworker"
 	"hone/internal/ports"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -125,11 +126,11 @@ type photo struct{ unit, digest, bundle, rows, request string }
 
 func stagedPhoto(t *testing.T) photo {
 	t.Helper()
-	unit := api.ImportedUnit("photos", loop.Evaluation, 0, 1)
+	unit := api.ImportedUnit("photos", sample.Evaluation, 0, 1)
 	clip, err := os.ReadFile("testdata/grey.mp4")
 	noError(t, err)
 	members := []loop.Member{{Ext: "mp4", Bytes: clip}, {Ext: "png", Bytes: []byte("picture")}}
-	bundle, digest, err := loop.AppendSample(nil, unit.Name(0).Key(), members)
+	bundle, digest, err := sample.AppendSample(nil, unit.Name(0).Key(), members)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -109,7 +110,7 @@ func (e erasing) routesWith(text, name, digest string) (found []string) {
 }
 
 func (erasing) firstUnit(name string) string {
-	return loop.Unit{Campaign: name, Round: 1, Domain: loop.Train, Count: 4}.ID()
+	return loop.Unit{Campaign: name, Round: 1, Domain: sample.Train, Count: 4}.ID()
 }
 
 // generate creates a campaign, and waits for its first unit.
@@ -135,7 +136,7 @@ func (e erasing) load(name string, flags ...string) {
 }
 
 func digestOfMarker(name string) string {
-	digest, _ := loop.SampleDigest([]loop.Member{{Ext: "txt", Bytes: []byte(markerOf(name))}})
+	digest, _ := sample.SampleDigest([]loop.Member{{Ext: "txt", Bytes: []byte(markerOf(name))}})
 	return digest.String()
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -81,7 +82,7 @@ func TestEraseBehindASlowGateC35(t *testing.T) {
 			if name != "inline" {
 				text = fmt.Sprintf("%-100000s", text)
 			}
-			digest, err := loop.SampleDigest([]loop.Member{{Ext: "txt", Bytes: []byte(text)}})
+			digest, err := sample.SampleDigest([]loop.Member{{Ext: "txt", Bytes: []byte(text)}})
 			noError(t, err)
 
 			e.try("", cmdutil.ExitNotFound, "there is no sample", "sample", "erase", digestOfMarker("nobody"), "--dry-run")

@@ -16,13 +16,15 @@ import (
 	"hone/cli/cmdutil"
 	"hone/lake/laketest"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // newVersion serves loop@2, whose last two samples of seven have a mask.
 func newVersion(t *testing.T) (*service, []api.Row) {
 	t.Helper()
 	header := api.RowsHeader{Hone: api.RowsFormat, Dataset: "loop@2", Samples: 7, Campaign: "loop", Space: "lab@1", Labels: []string{"visible"},
-		Factors: []api.RowFactor{{Name: "light", Kind: loop.Categorical}, {Name: "distance", Kind: loop.Numeric}, {Name: "colour", Kind: loop.Ordinal}}}
+		Factors: []api.RowFactor{{Name: "light", Kind: space.Categorical}, {Name: "distance", Kind: space.Numeric}, {Name: "colour", Kind: space.Ordinal}}}
 
 	manifest := bytes.NewBufferString("{\"hone\":\"manifest/1\",\"name\":\"loop\",\"rows\":7}\n")
 	samples := map[loop.Digest][]byte{}
@@ -39,7 +41,7 @@ func newVersion(t *testing.T) (*service, []api.Row) {
 		if i >= 5 {
 			members = append(members, loop.Member{Ext: "mask.png", Bytes: []byte{1, byte(i)}})
 		}
-		entries, digest, err := loop.AppendSample(nil, row.Key, members)
+		entries, digest, err := sample.AppendSample(nil, row.Key, members)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,7 +71,7 @@ func newVersion(t *testing.T) (*service, []api.Row) {
 		for _, row := range wanted.Rows {
 			_, _ = w.Write(samples[listed[row].Digest])
 		}
-		_, _ = w.Write(loop.AppendEnd(nil))
+		_, _ = w.Write(sample.AppendEnd(nil))
 	})
 	return s, listed
 }
@@ -109,7 +111,7 @@ func TestExportedTableInDuckDB(t *testing.T) {
 		if err := rows.Scan(&digest, &r.Key, &r.Round, &r.Component, &r.Index, &r.Attempt, &r.Seed, &r.Weight, &r.Split, &light, &distance, &level, &colour, &visible, &image, &label, &mask); err != nil {
 			t.Fatal(err)
 		}
-		if r.Digest, err = loop.ParseDigest(digest); err != nil {
+		if r.Digest, err = sample.ParseDigest(digest); err != nil {
 			t.Fatal(err)
 		}
 
@@ -118,7 +120,7 @@ func TestExportedTableInDuckDB(t *testing.T) {
 		if mask != nil {
 			members = append(members, loop.Member{Ext: "mask.png", Bytes: mask})
 		}
-		if d, err := loop.SampleDigest(members); err != nil || d != want.Digest {
+		if d, err := sample.SampleDigest(members); err != nil || d != want.Digest {
 			t.Errorf("row %d: its members hash to %s, %v", n, d, err)
 		}
 

@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // history is what a dead server's log says, judged entry by entry by the rules
@@ -41,7 +42,7 @@ type history struct {
 // index is what must never be committed twice.
 type index struct {
 	campaign         string
-	domain           loop.Domain
+	domain           sample.Domain
 	round, component int
 	index            uint64
 }

@@ -18,6 +18,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/datacmd"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 const labSpace = `
@@ -66,7 +67,7 @@ func TestImportSendsWhatIsLacking(t *testing.T) {
 	})
 
 	table := "example,light\n"
-	for n := range loop.MaxUnit*(units-1) + 1 {
+	for n := range sample.MaxUnit*(units-1) + 1 {
 		table += fmt.Sprintf("%d,low\n", n)
 	}
 
@@ -80,7 +81,7 @@ func TestImportSendsWhatIsLacking(t *testing.T) {
 			t.Errorf("%s: exit code %d, %d files were sent: %v\n%s", x.what, code, len(sent), sent, stderr)
 		}
 		if x.sent == 0 {
-			versions.Datasets = []api.Dataset{{Name: "eval", Version: 1, Origin: "real", Samples: loop.MaxUnit*(units-1) + 1}}
+			versions.Datasets = []api.Dataset{{Name: "eval", Version: 1, Origin: "real", Samples: sample.MaxUnit*(units-1) + 1}}
 			clear(staged)
 		}
 	}

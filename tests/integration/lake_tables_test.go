@@ -10,6 +10,8 @@ import (
 
 	"hone/lake"
 	"hone/loop"
+	"hone/loop/evidence"
+	loopspace "hone/loop/space"
 )
 
 // A reader that opens the lake through tables.sql sees each counted row, as many times as it counts.
@@ -22,11 +24,11 @@ func TestLakeByItself(t *testing.T) {
 	}
 	defer l.Close()
 
-	space := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "low", Target: .5}, {Name: "day", Target: .5}}}}}
+	space := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{{Name: "light", Kind: loopspace.Ordinal, Levels: []loop.Level{{Name: "low", Target: .5}, {Name: "day", Target: .5}}}}}
 	part := func(void []uint32, examples ...string) loop.Added {
 		var rows []loop.Outcome
 		for _, e := range examples {
-			rows = append(rows, loop.Outcome{Example: e, Group: e, Loss: loop.MicroUnits / 2, HasLoss: true, Scenario: []loop.Code{0}, Origin: loop.Real, Source: loop.SourceTarget})
+			rows = append(rows, loop.Outcome{Example: e, Group: e, Loss: evidence.MicroUnits / 2, HasLoss: true, Scenario: []loop.Code{0}, Origin: evidence.Real, Source: loopspace.SourceTarget})
 		}
 		object, err := l.WriteOutcomes(t.Context(), 1, space, []loop.PostRows{{Post: loop.Post{ModelLine: "net", Version: "1"}, Rows: rows}})
 		if err != nil {

@@ -23,7 +23,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 	"github.com/klauspost/compress/zstd"
 
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // object checks that an object's key is of its bytes (C16), and reads it.
@@ -99,7 +99,7 @@ type members struct {
 	exts []string
 }
 
-// digest is a sample's, as loop.SampleDigest has it: the tag, and for each member by
+// digest is a sample's, as sample.SampleDigest has it: the tag, and for each member by
 // ascending extension, length and bytes of both.
 func (m *members) digest() string {
 	slices.Sort(m.exts)
@@ -175,7 +175,7 @@ func (c *checker) readPack(key string, b []byte) {
 	if err != nil {
 		c.t.Errorf("%s: %v", key, err)
 	}
-	if len(samples) == 0 || len(samples) > loop.MaxUnit {
+	if len(samples) == 0 || len(samples) > sample.MaxUnit {
 		c.t.Errorf("%s has %d samples", key, len(samples))
 	}
 

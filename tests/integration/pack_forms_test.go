@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/long"
 )
 
@@ -53,7 +54,7 @@ func TestADamagedSampleIsNotServedUnderItsDigest(t *testing.T) {
 	pack := packsWith(t, lake, "first")[0]
 	content, err := os.ReadFile(pack)
 	noError(t, err)
-	digest, err := loop.SampleDigest([]loop.Member{{Ext: "txt", Bytes: []byte("the record of first")}})
+	digest, err := sample.SampleDigest([]loop.Member{{Ext: "txt", Bytes: []byte("the record of first")}})
 	noError(t, err)
 
 	noError(t, os.Remove(pack))

@@ -13,7 +13,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
-	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/report"
 	"hone/report/reporttest"
 	"hone/spec"
@@ -64,7 +64,7 @@ func inSlice(t *testing.T, slice map[string]string) string {
 	for _, f := range space.Factors {
 		if level, ok := slice[f.Name]; ok {
 			column := f.Name
-			if f.Kind == loop.Numeric {
+			if f.Kind == loopspace.Numeric {
 				column += "__level"
 			}
 			out = append(out, fmt.Sprintf("%q = '%s'", column, level))

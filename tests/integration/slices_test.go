@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"hone/cli/cmdutil"
-	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/spec"
 	"hone/tests/long"
 )
@@ -315,7 +315,7 @@ func TestSpaceInitFindsConditions(t *testing.T) {
 		space.Factors[f.When.Factor].Levels[f.When.Levels[0]].Name != "yes" {
 		t.Errorf("%+v", f)
 	}
-	if d := &space.Factors[space.Factor("distance")]; d.Kind != loop.Numeric || d.When != nil || d.Levels[0].Low != 0 {
+	if d := &space.Factors[space.Factor("distance")]; d.Kind != loopspace.Numeric || d.When != nil || d.Levels[0].Low != 0 {
 		t.Errorf("%+v", d)
 	}
 	if space.Factor("camera_model") < 0 || !strings.Contains(string(text), `column "camera model"`) {

@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server"
 	"hone/tests/await"
 	"hone/tests/long"
@@ -217,7 +218,7 @@ func TestASnapshotIsRestoredWithoutItsIndexOfDuplicatesC28(t *testing.T) {
 func TestAPurgeRemovesAnErasedSampleFromTheIndexOfDuplicatesC35(t *testing.T) {
 	long.Medium(t)
 	d := newDeferring(t)
-	digest, _ := loop.ParseDigest(d.query("SELECT min(digest) FROM shapes.samples WHERE split = 'train'"))
+	digest, _ := sample.ParseDigest(d.query("SELECT min(digest) FROM shapes.samples WHERE split = 'train'"))
 	prefix := string([]byte{digest[7], digest[6], digest[5], digest[4], digest[3], digest[2], digest[1], digest[0]})
 	isIndexed := func() bool {
 		for _, path := range d.objects(".run") {

@@ -13,7 +13,8 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
-	"hone/loop"
+	"hone/loop/evidence"
+	loopspace "hone/loop/space"
 	"hone/spec"
 	"hone/tests/await"
 )
@@ -86,7 +87,7 @@ gates: [format, blank]
 
 		fmt.Fprintf(&pose, "{\"sample\":%q,\"error\":%v,\"correct\":%t}\n", rows[i].Digest, 100*x*x, x < .9)
 		measured++
-		loss += int64(math.Round(100 * x * x * loop.MicroUnits))
+		loss += int64(math.Round(100 * x * x * evidence.MicroUnits))
 	}
 	for task, body := range map[string]*bytes.Buffer{"detect": &detect, "pose": &pose} {
 		o := api.OutcomesOptions{Space: "shapes", Model: "net@1", Task: task, EvalSet: "two.eval@1"}
@@ -111,7 +112,7 @@ gates: [format, blank]
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := loop.DecodeEvidence(object)
+	e, err := evidence.DecodeEvidence(object)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,16 +138,16 @@ gates: [format, blank]
 		if e.Group[i] > 0 {
 			x.grouped += e.Rows[i]
 		}
-		if e.Source[i] == loop.SourceTarget {
+		if e.Source[i] == loopspace.SourceTarget {
 			target[e.From[i]].Rows += e.Rows[i]
 			target[e.From[i]].Failures += e.Failures[i]
 		}
 	}
 	weights := int64(0)
 	for i := range rows {
-		weights += int64(math.Round(rows[i].Weight * loop.MicroUnits))
+		weights += int64(math.Round(rows[i].Weight * evidence.MicroUnits))
 	}
-	if x := of[0]; x.rows != 650 || x.failures != failures || x.weights != weights || weights == 650*loop.MicroUnits || x.grouped < 640 {
+	if x := of[0]; x.rows != 650 || x.failures != failures || x.weights != weights || weights == 650*evidence.MicroUnits || x.grouped < 640 {
 		t.Errorf("detect has %+v, want %d failures and weights of %d", x, failures, weights)
 	}
 	if x := of[1]; x.rows != int64(measured) || x.loss != loss {

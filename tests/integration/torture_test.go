@@ -17,7 +17,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
-	"hone/loop"
+	"hone/loop/sample"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -452,7 +452,7 @@ func (w *work) saw(version, digest string) {
 func (c *checker) told(units map[string]int) {
 	c.t.Helper()
 	for id := range units {
-		u, err := loop.ParseUnit(id)
+		u, err := sample.ParseUnit(id)
 		if err != nil {
 			c.t.Fatal(err)
 		}

@@ -22,6 +22,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // The training job of these tests learns nothing: whether it "was right" about a
@@ -298,7 +299,7 @@ func post(ctx context.Context, client *api.Client, ledger *os.File, r receipt) e
 }
 
 func decimal(micro int64) string {
-	return strconv.FormatFloat(float64(micro)/loop.MicroUnits, 'f', 6, 64)
+	return strconv.FormatFloat(float64(micro)/evidence.MicroUnits, 'f', 6, 64)
 }
 
 // fieldLine is the model line of the field posts.

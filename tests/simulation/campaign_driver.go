@@ -9,6 +9,9 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	loopsample "hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -110,7 +113,7 @@ func (c *campaignDriver) checkBudget(check *leader.StopCheck) {
 		return
 	}
 
-	made := loop.Made{}
+	made := evidence.Made{}
 	for x := range n.view.samples {
 		if x.campaign == c.name {
 			made.Accepted++
@@ -118,7 +121,7 @@ func (c *campaignDriver) checkBudget(check *leader.StopCheck) {
 		}
 	}
 
-	extend := check.Evaluate(&loop.Evidence{Made: []loop.Made{made}})
+	extend := check.Evaluate(&loop.Evidence{Made: []evidence.Made{made}})
 	// extend is nil if the budget suffices. Otherwise it is the command that shortens the campaign.
 	if extend == nil {
 		c.done(true, nil)
@@ -129,8 +132,8 @@ func (c *campaignDriver) checkBudget(check *leader.StopCheck) {
 }
 
 // datasetName returns the name of the dataset in which a campaign publishes a domain's samples.
-func datasetName(campaign string, d loop.Domain) string {
-	if d == loop.Evaluation {
+func datasetName(campaign string, d loopsample.Domain) string {
+	if d == loopsample.Evaluation {
 		return loop.EvaluationSet(campaign)
 	}
 	return campaign
@@ -140,14 +143,14 @@ func datasetName(campaign string, d loop.Domain) string {
 func versionOf(round int) string { return fmt.Sprint("v", round) }
 
 // publish creates a dataset version from the view, provided that the view matches the committed state (C26).
-func (c *campaignDriver) publish(campaign *state.Campaign, domain loop.Domain) {
+func (c *campaignDriver) publish(campaign *state.Campaign, domain loopsample.Domain) {
 	t := c.t
 	s := t.n.state
 	name := campaign.Campaign.Name
 
 	// A training set has all rounds so far, and an evaluation set only the latest.
 	firstRound := 1
-	if domain == loop.Evaluation {
+	if domain == loopsample.Evaluation {
 		firstRound = campaign.Round
 	}
 
@@ -275,8 +278,8 @@ func (t *term) decide(step *leader.Step, done func(state.Event, error)) {
 
 // uniformRound is the template for all rounds: a round of the plain policy.
 var uniformRound = sync.OnceValue(func() loop.Round {
-	arms := loop.Arms{Stable: &plainPolicy}
-	round, err := arms.Decide(&labSpace, nil, nil, loop.Budget{Campaign: "a", Number: 1, Train: 1}, 1)
+	arms := decide.Arms{Stable: &plainPolicy}
+	round, err := arms.Decide(&labSpace, nil, nil, space.Budget{Campaign: "a", Number: 1, Train: 1}, 1)
 	if err != nil {
 		violation("a uniform round cannot be decided: %v", err)
 	}
@@ -294,13 +297,13 @@ func (w *world) randomRound(s *loop.Space, campaign *loop.Campaign, number int, 
 	round.Seed = campaign.Seed
 	round.Components = nil
 	for i, quota := range w.split(train) {
-		round.Components = append(round.Components, loop.Component{Number: i, Over: loop.OverBase, Quota: quota})
+		round.Components = append(round.Components, space.Component{Number: i, Over: space.OverBase, Quota: quota})
 	}
 
 	if campaign.Evaluation.Target > 0 {
-		round.Components = append(round.Components, loop.Component{
-			Domain: loop.Evaluation,
-			Over:   loop.OverTarget,
+		round.Components = append(round.Components, space.Component{
+			Domain: loopsample.Evaluation,
+			Over:   space.OverTarget,
 			Quota:  campaign.Evaluation.Target,
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // This file has the checks that the ledger runs after each log entry. They compare the reference state with the rows
@@ -220,7 +221,7 @@ func (l *ledger) checkCounts() {
 					Component: progress.Component,
 				}
 				l.checkComponent(s, at, progress)
-				if progress.Domain == loop.Train {
+				if progress.Domain == loopsample.Train {
 					trainQuota += progress.Quota
 				}
 			}

@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	"hone/media/quality/fingerprint"
 )
 
@@ -22,7 +23,7 @@ func (w *world) fingerprintOf(campaign string, n loop.Name) []byte {
 		return nil
 	}
 
-	content := loop.SampleSeed(97, n) // a hash of the name, under an arbitrary seed
+	content := loopsample.SampleSeed(97, n) // a hash of the name, under an arbitrary seed
 	if n.Attempt < 2 && seed%9 == 0 {
 		content %= 3
 	} else if n.Attempt < 2 {

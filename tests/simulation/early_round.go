@@ -6,6 +6,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // earlyOpener opens a campaign's next round while the previous one is in progress. The current leader never does that,
@@ -32,9 +33,9 @@ func earlyOpener(w *world) func(*client) {
 			d := leader.Decide(n.state, &campaign, &previous, new(leader.Models), startTime.Add(w.now))
 
 			// The training quota of the rounds so far, once the unreserved samples are dropped.
-			trainQuota := campaign.Domains[loop.Train].Quota
+			trainQuota := campaign.Domains[loopsample.Train].Quota
 			for _, p := range previous.Components {
-				if p.Domain == loop.Train {
+				if p.Domain == loopsample.Train {
 					trainQuota -= p.Quota - p.Reserved
 				}
 			}

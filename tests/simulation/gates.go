@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // strictCampaign names a campaign whose gates reject the first two attempts of every sample, as if its generator needed
@@ -16,14 +17,14 @@ func gatesAccept(campaign string, n loop.Name) bool {
 	if campaign == strictCampaign && n.Attempt < 2 {
 		return false
 	}
-	return loop.SampleSeed(99, n)>>8%4 != 0
+	return loopsample.SampleSeed(99, n)>>8%4 != 0
 }
 
 // crashesGenerator reports whether the generator crashes on a sample, at every attempt. It never does in the strict
 // campaign, where that could not be distinguished from a broken generator.
 func (w *world) crashesGenerator(campaign string, n loop.Name) bool {
 	n.Attempt = 0
-	return w.generatorCrashes && campaign != strictCampaign && loop.SampleSeed(98, n)>>8%32 == 0
+	return w.generatorCrashes && campaign != strictCampaign && loopsample.SampleSeed(98, n)>>8%32 == 0
 }
 
 // errGateOutage is the gates' error during an outage.

@@ -4,6 +4,7 @@ import (
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // ledger is the external checker. It records every acknowledgement and counts the rows in the catalogue and the lake,
@@ -125,7 +126,7 @@ func (l *ledger) recordRow(x visibleRow, delta int) {
 		violation("I7: %s counts, but the gates rejected it", s)
 	}
 
-	seed := loop.SampleSeed(l.campaign(s.campaign).Seed, s.name)
+	seed := loopsample.SampleSeed(l.campaign(s.campaign).Seed, s.name)
 	if other, ok := l.seeds[seed]; ok {
 		violation("C5: %s has the seed of %s", s, other)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // books are the generators' own record of what they have spent, against which the state's meters are checked (C14).
@@ -178,7 +179,7 @@ func treasurer(w *world) func(*client) {
 func (t *term) recordReplacement(campaign string) {
 	s := t.n.state
 	c, _ := s.Campaign(campaign)
-	needed := c.Requested[loop.Train] + c.Requested[loop.Evaluation] - c.Total.Abandoned
+	needed := c.Requested[loopsample.Train] + c.Requested[loopsample.Evaluation] - c.Total.Abandoned
 	budgetIsSpent := len(s.Budgets()) > 0 && c.Spent.Micros > 0 // any spending exhausts the treasurer's budget
 
 	// A campaign with a limit of its own may have reached it, and one whose last samples await the gates needs no more.

@@ -3,7 +3,7 @@ package simulation
 import (
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
-	"hone/loop"
+	loopsample "hone/loop/sample"
 )
 
 // checkDerivedState checks the state that a node derives after a restore, because snapshots omit it: the open indices,
@@ -73,12 +73,12 @@ func (l *ledger) checkFinalState() {
 		w.cover("a campaign ends "+string(campaign.State), true)
 		for d, requested := range campaign.Requested {
 			counts := campaign.Domains[d]
-			if loop.Domain(d) == loop.Evaluation && l.cut[c.Name] {
+			if loopsample.Domain(d) == loopsample.Evaluation && l.cut[c.Name] {
 				requested = counts.Quota // a superseded round has fewer evaluation samples
 			}
 			if requested != counts.Committed+counts.Abandoned || requested != counts.Quota || counts.Pending != 0 {
 				violation("I3: in the end %s was asked for %d %s samples, and has %+v",
-					c.Name, requested, loop.Domain(d), counts)
+					c.Name, requested, loopsample.Domain(d), counts)
 			}
 		}
 

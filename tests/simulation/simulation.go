@@ -9,6 +9,8 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 )
 
 // Outcome summarises the run of one seed.
@@ -266,15 +268,15 @@ var (
 		Version: 1,
 		Factors: []loop.Factor{{
 			Name:   "light",
-			Kind:   loop.Categorical,
+			Kind:   space.Categorical,
 			Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "high", Target: .75}},
 		}},
 	}
-	plainPolicy = func() loop.Policy {
-		p := loop.DefaultPolicy()
+	plainPolicy = func() decide.Policy {
+		p := decide.DefaultPolicy()
 		p.Name = "plain"
 		p.Version = 1
-		p.Strategy = loop.StrategyUniform
+		p.Strategy = decide.StrategyUniform
 		return p
 	}()
 )

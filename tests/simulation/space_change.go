@@ -8,6 +8,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // spaceEditor adds factors and levels to the space, retires levels, and moves campaigns to any of its versions (C47).
@@ -51,11 +52,11 @@ func (w *world) editedSpace(latest *loop.Space) loop.Space {
 	next.Factors = []loop.Factor{light}
 	if w.chance(0.5) {
 		levels := []loop.Level{{Name: "clean", Target: .5}, {Name: "smudged", Target: .5}}
-		next.Factors = slices.Insert(next.Factors, 0, loop.Factor{Name: "lens", Kind: loop.Categorical, Levels: levels})
+		next.Factors = slices.Insert(next.Factors, 0, loop.Factor{Name: "lens", Kind: space.Categorical, Levels: levels})
 	}
 	if w.chance(0.5) {
-		high := loop.LevelSet{Factor: next.Factor("light"), Levels: []int{light.Level("high")}}
-		next.Constraints = []loop.Constraint{{When: []loop.LevelSet{high}}}
+		high := space.LevelSet{Factor: next.Factor("light"), Levels: []int{light.Level("high")}}
+		next.Constraints = []space.Constraint{{When: []space.LevelSet{high}}}
 	}
 	return next
 }
@@ -120,7 +121,7 @@ func (l *ledger) checkContinuity(r *state.Round) {
 	// Every round must still fit its own version of the space, and the campaign's hold must mean what it did.
 	for number := 1; number <= round.Number; number++ {
 		d, _ := s.Definition(spec.Name, number)
-		fits := func(m loop.Marginal, f loop.Factor) bool { return len(m) == len(f.Levels) }
+		fits := func(m space.Marginal, f loop.Factor) bool { return len(m) == len(f.Levels) }
 		if !slices.EqualFunc(d.Round.Base, d.Space.Factors, fits) {
 			violation("C47: round %d of %s does not fit version %d of its space", number, spec.Name, d.Space.Version)
 		}

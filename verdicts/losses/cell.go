@@ -5,7 +5,7 @@ import (
 
 	"gonum.org/v1/gonum/stat/distuv"
 
-	"hone/loop"
+	"hone/loop/evidence"
 	"hone/loop/statistics"
 )
 
@@ -74,11 +74,11 @@ func (c *Cell) Groups() int {
 
 // Loss returns the rise of the mean cost, with a 1-alpha confidence interval. The cell must have a group. For a metric
 // of only one group, both ends are the estimate.
-func (c *Cell) Loss(alpha float64) loop.Interval {
+func (c *Cell) Loss(alpha float64) evidence.Interval {
 	sums := c.Sums()
 	if c.Kind == Failures || c.Kind == Counts {
 		lower, expected, upper := sums.Interval(alpha)
-		return loop.Interval{Lower: lower, Expected: expected, Upper: upper}
+		return evidence.Interval{Lower: lower, Expected: expected, Upper: upper}
 	}
 
 	mean := (sums.K[1] - sums.K[0]) / sums.N[0]
@@ -93,7 +93,7 @@ func (c *Cell) Loss(alpha float64) loop.Interval {
 		critical := distuv.StudentsT{Sigma: 1, Nu: groups - 1}.Quantile(1 - alpha/2)
 		margin = critical * math.Sqrt(squares*groups/(groups-1)) / sums.N[0]
 	}
-	return loop.Interval{Lower: mean - margin, Expected: mean, Upper: mean + margin}
+	return evidence.Interval{Lower: mean - margin, Expected: mean, Upper: mean + margin}
 }
 
 // WithMissingAsFailures returns the cell as if the new model had failed wherever it lacks an outcome. A metric has no

@@ -15,6 +15,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/decide"
 )
 
 // Cluster is a test cluster in one synctest bubble.
@@ -263,7 +264,7 @@ func (m *Member) Digest() (d loop.Digest) {
 
 // Policy returns a command that stores a policy; every encoding version supports it.
 func Policy(n int) state.Command {
-	p := loop.DefaultPolicy()
+	p := decide.DefaultPolicy()
 	p.Name = fmt.Sprintf("p%d", n)
 	return state.Command{PutPolicy: &state.PutPolicy{Policy: p, Document: "name: " + p.Name}}
 }

@@ -13,6 +13,7 @@ import (
 	"hone/dataio/asset/inspect"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Item is a possible asset, with the metadata that its source declares.
@@ -170,7 +171,7 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 
 	declared.Name = cmp.Or(fields["name"], stem(name), fmt.Sprintf("row %d", number))
 	if sum := fields["sha256"]; sum != "" && item.Err == nil {
-		declared.Digest, item.Err = loop.ParseDigest("sha256:" + strings.TrimPrefix(strings.ToLower(sum), "sha256:"))
+		declared.Digest, item.Err = sample.ParseDigest("sha256:" + strings.TrimPrefix(strings.ToLower(sum), "sha256:"))
 	}
 	return item
 }

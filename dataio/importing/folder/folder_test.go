@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // holding is a folder with empty files, or with what stands behind a "=".
@@ -113,10 +114,10 @@ func TestMetadataBelow(t *testing.T) {
 
 func TestFoldersAreLevels(t *testing.T) {
 	space := &loop.Space{Factors: []loop.Factor{
-		{Name: "light", Kind: loop.Categorical, Levels: []loop.Level{{Name: "low"}, {Name: "day"}}},
-		{Name: "animal", Kind: loop.Categorical, Levels: []loop.Level{{Name: "cat"}, {Name: "dog"}, {Name: "bird"}}},
-		{Name: "ignored", Kind: loop.Categorical, Levels: []loop.Level{{Name: "cat"}, {Name: "bird"}}},
-		{Name: "pet", Kind: loop.Categorical, Levels: []loop.Level{{Name: "dog"}, {Name: "fish"}}},
+		{Name: "light", Kind: space.Categorical, Levels: []loop.Level{{Name: "low"}, {Name: "day"}}},
+		{Name: "animal", Kind: space.Categorical, Levels: []loop.Level{{Name: "cat"}, {Name: "dog"}, {Name: "bird"}}},
+		{Name: "ignored", Kind: space.Categorical, Levels: []loop.Level{{Name: "cat"}, {Name: "bird"}}},
+		{Name: "pet", Kind: space.Categorical, Levels: []loop.Level{{Name: "dog"}, {Name: "fish"}}},
 	}}
 
 	for name, c := range map[string]struct {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Levels derives factor values from folder names. For example, in night/fog/1.png the folder at depth 0 may name a
@@ -68,7 +69,7 @@ func (l Levels) factorOfFolders(names map[string]bool, ignore []string) int {
 	found := -1
 	for i := range l.space.Factors {
 		factor := &l.space.Factors[i]
-		if slices.Contains(l.factors, i) || factor.Kind == loop.Numeric || slices.Contains(ignore, factor.Name) {
+		if slices.Contains(l.factors, i) || factor.Kind == space.Numeric || slices.Contains(ignore, factor.Name) {
 			continue
 		}
 

@@ -9,7 +9,10 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/evidence"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 	"hone/spec"
 	"hone/tests/long"
 )
@@ -39,7 +42,7 @@ func steer(t *testing.T, framing Framing, real []*Views, random *rand.Rand) (val
 	if err != nil {
 		t.Fatal(err)
 	}
-	policy := loop.DefaultPolicy()
+	policy := decide.DefaultPolicy()
 	policy.Name = "p"
 
 	var previous *loop.Round
@@ -47,17 +50,17 @@ func steer(t *testing.T, framing Framing, real []*Views, random *rand.Rand) (val
 	var views []*Views
 	for number := 1; number <= rounds; number++ {
 		recent := max(0, len(views)-comparedRounds*roundSamples)
-		budget := loop.Budget{Campaign: "c", Number: number, Train: roundSamples, Accumulate: true, Revision: loop.LatestRevision}
-		round, err := loop.Decide(&space, &policy, previous, compared(scenarios[recent:], views[recent:], real), budget, random.Uint64())
+		budget := loopspace.Budget{Campaign: "c", Number: number, Train: roundSamples, Accumulate: true, Revision: loopspace.LatestRevision}
+		round, err := decide.Decide(&space, &policy, previous, compared(scenarios[recent:], views[recent:], real), budget, random.Uint64())
 		if err != nil {
 			t.Fatal(err)
 		}
 		previous = &round
 
-		sampler, _ := loop.NewSampler(&space, &round)
+		sampler, _ := loopspace.NewSampler(&space, &round)
 		values = [2][]float64{}
 		for index := range uint64(roundSamples) {
-			scenario, _ := sampler.Scenario(loop.Train, 0, index)
+			scenario, _ := sampler.Scenario(sample.Train, 0, index)
 			tone, _ := space.Value(0, scenario)
 			grain, _ := space.Value(1, scenario)
 			values = [2][]float64{append(values[0], tone), append(values[1], grain)}
@@ -73,8 +76,8 @@ func compared(scenarios []loop.Scenario, views, real []*Views) *loop.Evidence {
 	if len(views) == 0 {
 		return nil
 	}
-	return &loop.Evidence{Scores: lists.Map(Compare(views, real), func(c Comparison) loop.SampleScores {
-		scores := loop.SampleScores{Model: loop.LikenessGate, View: c.View, Gap: c.Gap, Values: c.Scores, Scored: int64(len(views))}
+	return &loop.Evidence{Scores: lists.Map(Compare(views, real), func(c Comparison) evidence.SampleScores {
+		scores := evidence.SampleScores{Model: loop.LikenessGate, View: c.View, Gap: c.Gap, Values: c.Scores, Scored: int64(len(views))}
 		for f := range 2 {
 			scores.Codes = append(scores.Codes, lists.Map(scenarios, func(s loop.Scenario) loop.Code { return s.Codes[f] }))
 			positions := lists.Map(scenarios, func(s loop.Scenario) uint8 { return evidence.Position(s.Fractions[f]) })

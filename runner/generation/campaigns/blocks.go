@@ -18,7 +18,7 @@ func ScenariosToSteer(s *loop.Space) int { return 8 * len(space.WithoutCamera(s)
 func (d *Design) BlockWarning() string {
 	c := &d.BaseCampaign
 	rounds := d.plannedRounds()
-	block := space.BlockSize(&d.Space, &loop.Budget{Block: c.Block, QuotaBy: c.QuotaBy, Train: c.Samples / uint64(rounds)})
+	block := space.BlockSize(&d.Space, &space.Budget{Block: c.Block, QuotaBy: c.QuotaBy, Train: c.Samples / uint64(rounds)})
 	largest := max(1, int(MaxExploring*float64(c.Samples))/max(1, ScenariosToSteer(&d.Space)))
 	isSteered := rounds > 1 && (d.Train != "" || d.SteersWithoutModels())
 	if !isSteered || block <= largest {

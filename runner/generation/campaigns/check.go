@@ -30,7 +30,7 @@ func CheckCampaign(p *project.Project) loop.Campaign {
 	classes := len(evidence.ClassNames(&p.Space, p.ClassFactor()))
 	enough := uint64(max(checkSamples, checkSamplesPerClass*classes, checkBlocks*c.Block))
 	c.Samples = min(max(1, c.Samples), enough)
-	c.Evaluation = loop.EvaluationPlan{Target: min(c.Evaluation.Samples(), enough)}
+	c.Evaluation = space.EvaluationPlan{Target: min(c.Evaluation.Samples(), enough)}
 	return c
 }
 

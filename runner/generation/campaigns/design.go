@@ -209,7 +209,7 @@ func (d *Design) likeRounds(samples uint64) ([]yaml.MapItem, error) {
 		return nil, nil
 	}
 
-	plan, err := request.New(&d.Space, []loop.Request{{Count: samples}}, request.Options{
+	plan, err := request.New(&d.Space, []space.Request{{Count: samples}}, request.Options{
 		Generator: d.BaseCampaign.Generator,
 		Gates:     []string{loop.LikenessGate},
 		TiltBy:    loop.LikenessGate,

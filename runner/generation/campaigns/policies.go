@@ -10,7 +10,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
-	"hone/loop"
+	"hone/loop/decide"
 	"hone/runner/project"
 	"hone/spec"
 )
@@ -31,7 +31,7 @@ func Suffixes(ctx context.Context, client *api.Client) (map[string]bool, error) 
 	policies, err := client.ListPolicies(ctx)
 	suffixes := map[string]bool{}
 	for _, policy := range policies {
-		if suffix, isOwn := strings.CutPrefix(policy.Name, ownPrefix+loop.StrategyTarget+"."); isOwn {
+		if suffix, isOwn := strings.CutPrefix(policy.Name, ownPrefix+decide.StrategyTarget+"."); isOwn {
 			suffixes[suffix] = true
 		}
 	}
@@ -44,19 +44,19 @@ func Suffixes(ctx context.Context, client *api.Client) (map[string]bool, error) 
 func (d *Design) policyOf(arm string) string {
 	switch {
 	case d.isUnsteered(arm):
-		return d.ownPolicy(loop.StrategyTarget)
+		return d.ownPolicy(decide.StrategyTarget)
 	case d.Arms[arm].Policy != "":
 		return d.ownPolicy("arm." + arm)
 	case d.EvenTarget && !d.Entry.CopiesPolicy:
 		return d.BaseCampaign.Policy
 	}
-	return d.ownPolicy(loop.StrategyHone)
+	return d.ownPolicy(decide.StrategyHone)
 }
 
 // policyDocument returns the text of the policy that policyOf names, with its original name.
 func (s *Set) policyDocument(ctx context.Context, arm string) ([]byte, error) {
 	if s.isUnsteered(arm) {
-		return []byte("strategy: " + loop.StrategyTarget), nil
+		return []byte("strategy: " + decide.StrategyTarget), nil
 	}
 
 	text := s.Arms[arm].PolicyFile.Text

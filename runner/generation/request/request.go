@@ -131,9 +131,9 @@ const (
 // server would reject.
 //
 // With TiltBy, the caller must pass exactly one entry, which has at least MinTilted samples unless there is a search.
-func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error) {
-	if len(samples) > loop.MaxRequests {
-		return nil, invalid.TooMany("--scenarios", len(samples), "different scenarios", loop.MaxRequests).
+func New(space *loop.Space, samples []spaces.Request, o Options) (*Request, error) {
+	if len(samples) > spaces.MaxRequests {
+		return nil, invalid.TooMany("--scenarios", len(samples), "different scenarios", spaces.MaxRequests).
 			WithRemedy("split the list")
 	}
 
@@ -158,7 +158,7 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 		}
 	}
 
-	doc.Make = lists.Map(samples, func(s loop.Request) makeEntry {
+	doc.Make = lists.Map(samples, func(s spaces.Request) makeEntry {
 		return makeEntry{spaces.NamesWithValues(space, s.Slice, s.Values), s.Count}
 	})
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/spec"
 )
 
@@ -32,7 +33,7 @@ func TestNameFollowsFromTheRequest(t *testing.T) {
 		x.o.Generator = "g"
 		asked := fmt.Sprintf("%+v", x)
 		for range 2 {
-			r, err := New(space, []loop.Request{{Slice: x.where, Count: x.count}}, x.o)
+			r, err := New(space, []loopspace.Request{{Slice: x.where, Count: x.count}}, x.o)
 			if err != nil {
 				t.Fatalf("%s: %v", asked, err)
 			}

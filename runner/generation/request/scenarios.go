@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/spec"
 )
 
@@ -57,7 +58,7 @@ type ScenarioTable struct {
 
 // Scenarios returns the samples that the table requests, and a note if the user may have forgotten a count. Empty rows
 // are skipped.
-func (t *ScenarioTable) Scenarios(space *loop.Space) (samples []loop.Request, note string, err error) {
+func (t *ScenarioTable) Scenarios(space *loop.Space) (samples []space.Request, note string, err error) {
 	list, rows, uncounted, err := nonEmptyRows(t.Rows)
 	if err != nil {
 		return nil, "", err

@@ -9,6 +9,7 @@ import (
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/runner/project/foldertest"
 	"hone/spec"
 )
@@ -22,7 +23,7 @@ func generateBlocks(t *testing.T, cache *Cache, g *fakeGenerator, count uint64) 
 	for index := range count {
 		name := loop.Name{Index: index}
 		scenario := loop.Scenario{Codes: []loop.Code{0}, Fractions: []uint32{0}}
-		work.Samples = append(work.Samples, gpuworker.Sample{Name: name, Seed: loop.SampleSeed(0, name), Scenario: scenario})
+		work.Samples = append(work.Samples, gpuworker.Sample{Name: name, Seed: sample.SampleSeed(0, name), Scenario: scenario})
 	}
 
 	discard := func(uint64, []loop.Member) error { return nil }

@@ -17,6 +17,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/callfiles"
 	"hone/program"
 	"hone/program/child"
@@ -190,7 +191,7 @@ func (c *sampleCheck) generate(ctx context.Context, samples []storedSample) (map
 		var batch, rest []storedSample
 		for _, s := range samples {
 			hasIndex := slices.ContainsFunc(batch, func(b storedSample) bool { return b.Name.Index == s.Name.Index })
-			if s.sharesUnitWith(&samples[0]) && !hasIndex && len(batch) < loop.MaxUnit {
+			if s.sharesUnitWith(&samples[0]) && !hasIndex && len(batch) < sample.MaxUnit {
 				batch = append(batch, s)
 			} else {
 				rest = append(rest, s)
@@ -254,7 +255,7 @@ func (c *sampleCheck) generateUnit(ctx context.Context, batch []storedSample, di
 	c.generated += len(unit.Samples)
 	err = c.generator.Make(ctx, unit, func(index uint64, members []loop.Member) (err error) {
 		c.hasSeenCallFiles = c.hasSeenCallFiles || slices.ContainsFunc(members, callfiles.IsMember)
-		digests[keys[index]], err = loop.SampleDigest(callfiles.Without(members))
+		digests[keys[index]], err = sample.SampleDigest(callfiles.Without(members))
 		return err
 	})
 	delete(digests, "") // that of a block's sample that is not checked
@@ -266,7 +267,7 @@ func wholeCall(s *storedSample, assets map[string]loop.LocalAsset) []program.Sam
 	return lists.Tabulate(s.Call.Count, func(i int) program.Sample {
 		name := s.Name
 		name.Index = s.Call.First + uint64(i)
-		return program.Sample{Index: name.Index, Scenario: s.Scenario, Seed: loop.SampleSeed(s.CampaignSeed, name), Assets: assets}
+		return program.Sample{Index: name.Index, Scenario: s.Scenario, Seed: sample.SampleSeed(s.CampaignSeed, name), Assets: assets}
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/callfiles"
 	"hone/program"
 	"hone/program/child"
@@ -65,9 +66,9 @@ func (g *fakeGenerator) fill(t *testing.T, store *sampleStore) {
 	t.Helper()
 	space, err := spec.ParseSpace([]byte("{name: s, factors: [{name: kind, levels: [a, b, rare]}]}"))
 	foldertest.Must(t, err)
-	work := gpuworker.Work{Space: &space, Unit: loop.Unit{Campaign: "c", Domain: loop.Evaluation}}
+	work := gpuworker.Work{Space: &space, Unit: loop.Unit{Campaign: "c", Domain: sample.Evaluation}}
 	for i := range uint64(50) {
-		name := loop.Name{Domain: loop.Evaluation, Index: i}
+		name := loop.Name{Domain: sample.Evaluation, Index: i}
 		scenario := loop.Scenario{Codes: []loop.Code{loop.Code(i % 2)}, Fractions: []uint32{0}}
 		work.Samples = append(work.Samples, gpuworker.Sample{Name: name, Seed: i, Scenario: scenario})
 	}

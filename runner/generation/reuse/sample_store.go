@@ -21,6 +21,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	loopsample "hone/loop/sample"
 	"hone/media/callfiles"
 	"hone/program/child"
 	"hone/runner/project"
@@ -270,7 +271,7 @@ func (s *sampleStore) add(sample storedSample, members []loop.Member) error {
 	content, digest, err := encodeSample(members)
 	sample.Digest = digest
 	if err == nil && slices.ContainsFunc(members, callfiles.IsMember) {
-		sample.OwnDigest, err = loop.SampleDigest(callfiles.Without(members))
+		sample.OwnDigest, err = loopsample.SampleDigest(callfiles.Without(members))
 	}
 	if err == nil && !project.Exists(s.file(sample.SpaceFile)) {
 		err = project.WriteState(s.file(sample.SpaceFile), sample.space)
@@ -343,7 +344,7 @@ func (s *sampleStore) find(
 
 // encodeSample puts a sample's files after their digest, by which readSample detects an incomplete file.
 func encodeSample(members []loop.Member) ([]byte, loop.Digest, error) {
-	content, digest, err := loop.AppendSample(make([]byte, len(loop.Digest{})), "sample", members)
+	content, digest, err := loopsample.AppendSample(make([]byte, len(loop.Digest{})), "sample", members)
 	copy(content, digest[:])
 	return content, digest, err
 }
@@ -366,7 +367,7 @@ func readSample(path string) []loop.Member {
 	if err != nil || len(content) < len(loop.Digest{}) {
 		return nil
 	}
-	_, members, digest, err := loop.ReadSample(content[len(loop.Digest{}):], len(content))
+	_, members, digest, err := loopsample.ReadSample(content[len(loop.Digest{}):], len(content))
 	if err != nil || !bytes.HasPrefix(content, digest[:]) {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"hone/api"
-	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file has what a shared server needs: it has several addresses, and several copies of a project use it.
@@ -81,7 +81,7 @@ func (e *Entry) Update(terms *api.ExperimentTerms) error {
 	if err := json.Unmarshal([]byte(terms.History), &shared); err != nil {
 		return fmt.Errorf("read the terms of experiment %s: %w", e.Name, err)
 	}
-	if !loop.ValidName("run." + shared.Suffix) { // it becomes a part of paths
+	if !sample.ValidName("run." + shared.Suffix) { // it becomes a part of paths
 		return fmt.Errorf("the terms of experiment %s are damaged: pass --fresh", e.Name)
 	}
 	shared.setLocal(e)

@@ -15,6 +15,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/aggregate"
+	"hone/loop/sample"
 	"hone/runner/project"
 )
 
@@ -176,7 +177,7 @@ func (k *Checker) testedContents(
 
 	samples := map[loop.Digest]string{}
 	for _, example := range examples {
-		if digest, err := loop.ParseDigest(example.Sample); err == nil {
+		if digest, err := sample.ParseDigest(example.Sample); err == nil {
 			samples[digest] = example.Example
 		}
 	}

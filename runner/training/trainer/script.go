@@ -21,6 +21,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	loopspace "hone/loop/space"
 	"hone/runner/project"
 )
 
@@ -99,8 +100,8 @@ func (t *Runner) newFolder(dir string, j project.Job) *export.Folder {
 func drawnLevels(space *loop.Space, name string) []string {
 	const draws = 10_000
 	factor := space.Factor(name)
-	label := slices.IndexFunc(space.Derived, func(d loop.Derived) bool { return d.Name == name })
-	if factor >= 0 && space.Factors[factor].Kind == loop.Numeric { // its classes are values, and its levels are bins
+	label := slices.IndexFunc(space.Derived, func(d loopspace.Derived) bool { return d.Name == name })
+	if factor >= 0 && space.Factors[factor].Kind == loopspace.Numeric { // its classes are values, and its levels are bins
 		return nil
 	}
 	scenarios, _ := space.Draw(nil, draws, 1) // without levels, the samples' own classes count

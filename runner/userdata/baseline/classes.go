@@ -9,6 +9,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
+	loopspace "hone/loop/space"
 	"hone/media/annotation"
 )
 
@@ -67,7 +68,7 @@ func (f *form) levels() []string {
 	space := &f.project.Space
 	factor := space.Factor(f.project.ClassFactor())
 	classesAreLevels := f.classIsFactor || (f.samples > 0 && f.statedLevels == f.samples)
-	if !classesAreLevels || (factor >= 0 && space.Factors[factor].Kind == loop.Numeric) {
+	if !classesAreLevels || (factor >= 0 && space.Factors[factor].Kind == loopspace.Numeric) {
 		return nil
 	}
 	return evidence.ClassNames(space, f.project.ClassFactor())

@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/runner/project"
 	"hone/runner/userdata/erased"
 )
@@ -80,7 +81,7 @@ func (c *collection) add(name string, original []loop.Member, skipped map[loop.D
 		return nil
 	}
 
-	encoded, digest, err := loop.AppendSample(nil, "sample", members)
+	encoded, digest, err := sample.AppendSample(nil, "sample", members)
 	if err != nil || skipped[digest] {
 		return err
 	}
@@ -115,7 +116,7 @@ func (c *collection) loader(offset int64, length int) func() ([]loop.Member, err
 		if _, err := c.file.ReadAt(encoded, offset); err != nil {
 			return nil, err
 		}
-		_, members, _, err := loop.ReadSample(encoded, loop.MaxSampleBytes)
+		_, members, _, err := sample.ReadSample(encoded, sample.MaxSampleBytes)
 		return members, err
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/runner/generation/campaigns"
 	"hone/runner/project"
 	"hone/runner/userdata/erased"
@@ -115,7 +117,7 @@ func importCollection(
 ) (api.Dataset, error) {
 	defer activity.Begin("Importing the data of before")()
 
-	request := api.Import{Space: space, Split: loop.Train.String(), Origin: string(loop.Synthetic)}
+	request := api.Import{Space: space, Split: sample.Train.String(), Origin: string(evidence.Synthetic)}
 	upload, err := importing.Begin(ctx, client, name, request)
 	if err != nil {
 		return api.Dataset{}, err

@@ -19,6 +19,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	loopsample "hone/loop/sample"
 	"hone/spec/usage"
 )
 
@@ -122,7 +123,7 @@ func (r *Recipe) Samples(generated uint64) int {
 
 // CheckName returns an error if a campaign's name leaves no room for those of its further datasets.
 func CheckName(campaign string) error {
-	if !loop.ValidName(campaign + repeatedSuffix) {
+	if !loopsample.ValidName(campaign + repeatedSuffix) {
 		return usage.Errorf("%s is too long for the datasets of the baseline: choose a shorter --name", campaign)
 	}
 	return nil
@@ -223,7 +224,7 @@ func (r *Recipe) importRepeats(ctx context.Context, name, space string, rows []*
 		if err != nil {
 			return api.Dataset{}, err
 		}
-		encoded, _, err := loop.AppendSample(nil, "sample", sample.Members)
+		encoded, _, err := loopsample.AppendSample(nil, "sample", sample.Members)
 		if err != nil {
 			return api.Dataset{}, err
 		}

@@ -62,7 +62,7 @@ func RenderCount(campaign *loop.Campaign) uint64 {
 // Renders returns the request for the images on which a campaign's camera is fitted. They pass no gates. id makes the
 // request's name unique.
 func (p *Camera) Renders(campaign *loop.Campaign, id, priority string) (*request.Request, error) {
-	wanted := []loop.Request{{Slice: campaign.Hold, Count: RenderCount(campaign)}}
+	wanted := []space.Request{{Slice: campaign.Hold, Count: RenderCount(campaign)}}
 	return request.New(p.Base, wanted, request.Options{
 		Name:      RendersName(p.Base.Name, id),
 		Generator: campaign.PinnedGenerator(),

@@ -18,6 +18,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/media/imagefile"
 	"hone/media/quality/neighbours"
 	"hone/runner/userdata/erased"
@@ -136,8 +138,8 @@ func (m *Images) Import(ctx context.Context, s Session, space string) error {
 
 	options := api.Import{
 		Space:  space,
-		Split:  loop.Evaluation.String(),
-		Origin: string(loop.Real),
+		Split:  sample.Evaluation.String(),
+		Origin: string(evidence.Real),
 	}
 	imported, err := s.Import(m.Dataset, options, source)
 	if err == nil {

@@ -16,6 +16,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/ca"
 	"hone/server/httpapi"
 	"hone/tests/coordinatortest"
@@ -216,7 +217,7 @@ func TestOnlyADatasetsOwnerStagesItsImportC33(t *testing.T) {
 		f.Pass(time.Minute)
 		vision := f.token(api.RoleTuner, time.Hour, "vision").Encode()
 		f.wants(200, vision, "POST /v1/datasets", `{"name":"photos","from":"c@1"}`)
-		put := "PUT /v1/staging/" + api.ImportWorker + "/" + api.ImportedUnit("photos", loop.Train, 0, 1).ID() + "/" + api.ImportRows
+		put := "PUT /v1/staging/" + api.ImportWorker + "/" + api.ImportedUnit("photos", sample.Train, 0, 1).ID() + "/" + api.ImportRows
 		f.wants(200, vision, put, "rows")
 		f.wants(403, f.token(api.RoleTuner, time.Hour, "speech").Encode(), put, "other rows")
 	})

@@ -18,6 +18,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -242,7 +243,7 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 		return r.Require(api.RoleWorker, "use a worker's name")
 	case r.caller.Name == "": // no token, so there is nothing to bind the name to
 		return nil
-	case !loop.ValidName(worker):
+	case !sample.ValidName(worker):
 		return invalid.Errorf("worker", "%.80q is not a worker's name", worker)
 	}
 

@@ -11,6 +11,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/license"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -79,7 +80,7 @@ func (f *Frozen) Put(ctx context.Context, s *route.Server, epoch uint64) error {
 		return err
 	})
 	if err == nil {
-		f.Space.Assets = (*loop.AssetList)(&object)
+		f.Space.Assets = (*space.AssetList)(&object)
 	}
 	return err
 }

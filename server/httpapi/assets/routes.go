@@ -13,6 +13,8 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -95,7 +97,7 @@ type spaceAssetsRequest struct {
 
 // find returns the assets with a digest whose bytes are not deleted: at least one, or an error.
 func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, error) {
-	digest, err := loop.ParseDigest(text)
+	digest, err := sample.ParseDigest(text)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +138,7 @@ func (c *routes) thumbnail(ctx context.Context, in *route.DigestPath) (*huma.Str
 }
 
 func (c *routes) spaceAssets(ctx context.Context, in *spaceAssetsRequest) (*huma.StreamResponse, error) {
-	var list *loop.AssetList
+	var list *space.AssetList
 	c.View(ctx, func(s *state.State) {
 		if v, ok := s.Space(in.Name, in.Version); ok {
 			list = v.Space.Assets
@@ -190,7 +192,7 @@ func Send(
 }
 
 // ReadList calls each with the assets of a space's version, in the order of their slots (see [loop.ListedAsset]).
-func ReadList(ctx context.Context, objects route.Objects, list *loop.AssetList, each func(*loop.ListedAsset)) error {
+func ReadList(ctx context.Context, objects route.Objects, list *space.AssetList, each func(*loop.ListedAsset)) error {
 	n, err := readLines(ctx, objects, list.Key, each)
 	if err == nil && n != list.Rows {
 		return fmt.Errorf("read %s: %d assets, expected %d", list.Key, n, list.Rows)

@@ -8,6 +8,8 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/report"
 	"hone/server/httpapi/route"
 )
@@ -91,21 +93,21 @@ func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
 		return "space", drawn, err
 	}
 
-	sampler, err := loop.NewSampler(k.Space, k.latest)
+	sampler, err := space.NewSampler(k.Space, k.latest)
 	if err != nil {
 		return "", nil, err
 	}
 
 	// Take every stride-th sample of the round. index carries over from one component to the next.
-	stride := (k.latest.Quota(loop.Train) + report.CoverageDraws - 1) / report.CoverageDraws
+	stride := (k.latest.Quota(sample.Train) + report.CoverageDraws - 1) / report.CoverageDraws
 	var index uint64
 	for _, component := range k.latest.Components {
-		if component.Domain != loop.Train {
+		if component.Domain != sample.Train {
 			continue
 		}
 
 		for ; index < component.Quota; index += stride {
-			scenario, err := sampler.Scenario(loop.Train, component.Number, index)
+			scenario, err := sampler.Scenario(sample.Train, component.Number, index)
 			if err != nil {
 				return "", nil, err
 			}
@@ -126,7 +128,7 @@ func (k *campaign) boosted() (out []loop.Slice) {
 
 	latest := k.sinceLatest.Slices(k.latest)
 	remembered := slices.Clone(latest.Memory.Slices)
-	lists.SortByDescending(remembered, func(r loop.Remembered) uint64 { return r.Samples })
+	lists.SortByDescending(remembered, func(r space.Remembered) uint64 { return r.Samples })
 	for i := range remembered {
 		out = appendSlice(out, remembered[i].Slice)
 	}

@@ -20,6 +20,7 @@ import (
 	"hone/internal/lru"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/mediafile"
 	"hone/media/mediareader"
 	"hone/report"
@@ -126,7 +127,7 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 func (c *routes) renderCached(
 	ctx context.Context, digest, campaign string, key renderKey, render func([]loop.Member) (*picture, error),
 ) (_ *picture, err error) {
-	key.digest, err = loop.ParseDigest(digest)
+	key.digest, err = sample.ParseDigest(digest)
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 		[]any{slice, by, window}, func(ctx context.Context) (api.Rates, error) {
 			factor := &subject.Space.Factors[by]
 			query := queries.Text("rates", subject.Schema, subject.Campaign.Name, api.InSlice(subject.Space, slice),
-				api.LevelColumn(factor), loop.UnknownName, report.OtherLevels,
+				api.LevelColumn(factor), space.UnknownName, report.OtherLevels,
 				int64(window.Seconds()), maxSteps, maxSeries)
 			rows, err := route.Select[rateRow](ctx, c.Queries, query, subject.Sequence)
 
@@ -67,7 +67,7 @@ func (k *campaign) classFactor() string {
 	}
 
 	// Otherwise take the first categorical factor, or else the first of all.
-	index := slices.IndexFunc(k.Space.Factors, func(f loop.Factor) bool { return f.Kind == loop.Categorical })
+	index := slices.IndexFunc(k.Space.Factors, func(f loop.Factor) bool { return f.Kind == space.Categorical })
 	return k.Space.Factors[max(0, index)].Name
 }
 

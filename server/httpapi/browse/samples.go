@@ -12,6 +12,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/report"
 	"hone/server/httpapi/route"
 )
@@ -95,14 +96,14 @@ func afterCursor(cursor string) (string, error) {
 		return "", invalid.Errorf("after", "%q is not a cursor", cursor).
 			WithRemedy("pass the previous page's next, or nothing for the first page")
 	}
-	return queries.Text("afterCursor", at, name.Round, name.Domain == loop.Train, name.Component, name.Index), nil
+	return queries.Text("afterCursor", at, name.Round, name.Domain == sample.Train, name.Component, name.Index), nil
 }
 
 // listed converts the row to its API form.
 func (r *sampleRow) listed(space *loop.Space) api.ListedSample {
-	r.Domain = loop.Evaluation
+	r.Domain = sample.Evaluation
 	if r.IsTraining {
-		r.Domain = loop.Train
+		r.Domain = sample.Train
 	}
 
 	levels := map[string]string{}

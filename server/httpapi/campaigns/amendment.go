@@ -14,6 +14,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/space"
 )
 
 // amendRound recomputes a proposed round from the same evidence with a user's pins, bans or scenarios, and proposes the
@@ -122,7 +123,7 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 
 // amendedBudget returns the budget that an amendment with the request's author and reason has made of a resolved
 // proposal. It returns nil unless the result still waits, or the request has scenarios and the result has opened.
-func amendedBudget(s *state.State, in *roundRequest[api.Amend], p *state.Proposal) *loop.Budget {
+func amendedBudget(s *state.State, in *roundRequest[api.Amend], p *state.Proposal) *space.Budget {
 	ruling := p.Ruling
 	if ruling.To != state.ProposalAmended || ruling.Author != in.Body.Author || ruling.Reason != in.Body.Reason {
 		return nil
@@ -139,7 +140,7 @@ func amendedBudget(s *state.State, in *roundRequest[api.Amend], p *state.Proposa
 }
 
 // withDefaultAuthor defaults the author and reason of each pin or ban to those of the amendment.
-func withDefaultAuthor(amendment *api.Amend, all []loop.Override) (out []loop.Override) {
+func withDefaultAuthor(amendment *api.Amend, all []space.Override) (out []space.Override) {
 	for _, o := range all {
 		o.Author = cmp.Or(o.Author, amendment.Author)
 		o.Reason = cmp.Or(o.Reason, amendment.Reason)
@@ -150,10 +151,10 @@ func withDefaultAuthor(amendment *api.Amend, all []loop.Override) (out []loop.Ov
 
 // mergeOverrides returns the added overrides, followed by the earlier ones whose slice is in neither added nor
 // opposite. It is called for pins with the new bans as opposite, and vice versa.
-func mergeOverrides(added, opposite, earlier []loop.Override) []loop.Override {
+func mergeOverrides(added, opposite, earlier []space.Override) []space.Override {
 	out := slices.Clone(added)
 	for _, o := range earlier {
-		sameSlice := func(other loop.Override) bool { return reflect.DeepEqual(other.Slice, o.Slice) }
+		sameSlice := func(other space.Override) bool { return reflect.DeepEqual(other.Slice, o.Slice) }
 		if !slices.ContainsFunc(slices.Concat(added, opposite), sameSlice) {
 			out = append(out, o)
 		}
@@ -162,8 +163,8 @@ func mergeOverrides(added, opposite, earlier []loop.Override) []loop.Override {
 }
 
 // startsWithOverrides reports whether a budget begins with these pins and bans.
-func startsWithOverrides(b *loop.Budget, pins, bans []loop.Override) bool {
-	hasPrefix := func(all, prefix []loop.Override) bool {
+func startsWithOverrides(b *space.Budget, pins, bans []space.Override) bool {
+	hasPrefix := func(all, prefix []space.Override) bool {
 		return len(prefix) == 0 || reflect.DeepEqual(lists.Head(all, len(prefix)), prefix)
 	}
 	return b != nil && hasPrefix(b.Pins, pins) && hasPrefix(b.Bans, bans)

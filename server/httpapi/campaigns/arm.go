@@ -5,6 +5,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/verdicts"
 )
 
@@ -67,6 +68,6 @@ func compareTotals(stable, canary *armTotals, price *loop.Price) api.CanaryArms 
 			stable.evaluated, canary.evaluated, verdicts.MinGroups)
 		return out
 	}
-	out.Above = new(loop.Contrast(canary.failed, canary.evaluated, stable.failed, stable.evaluated))
+	out.Above = new(evidence.Contrast(canary.failed, canary.evaluated, stable.failed, stable.evaluated))
 	return out
 }

@@ -198,7 +198,7 @@ func (c *routes) parseCampaign(ctx context.Context, document []byte) (_ loop.Cam
 type initialPolicy struct {
 	version int
 	// arms has the policy and its canary, if any: a newer version that gets a share of each round.
-	arms loop.Arms
+	arms decide.Arms
 	// builtIn is the command that stores a built-in policy, if no campaign has used it yet.
 	builtIn *state.PutPolicy
 }
@@ -254,8 +254,8 @@ func followingWarning(named, latest *loop.Space) string {
 }
 
 // steeringWarning says why outcomes may not steer a new campaign, or returns "". policy may be nil.
-func steeringWarning(c *loop.Campaign, policy *loop.Policy) string {
-	if policy == nil || c.Rounds < 2 || policy.Strategy != loop.StrategyHone ||
+func steeringWarning(c *loop.Campaign, policy *decide.Policy) string {
+	if policy == nil || c.Rounds < 2 || policy.Strategy != decide.StrategyHone ||
 		policy.Curriculum.Schedule == decide.ScheduleEasyToHard {
 		return ""
 	}

@@ -14,6 +14,8 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
 	"hone/server/httpapi/route"
 )
 
@@ -62,7 +64,7 @@ func (c *routes) endCanary(promote bool) func(context.Context, *policyRequest[ap
 }
 
 // fromMillionths converts a share from millionths.
-func fromMillionths(share uint32) float64 { return float64(share) / loop.MicroUnits }
+func fromMillionths(share uint32) float64 { return float64(share) / evidence.MicroUnits }
 
 // formatCanaryShare formats a canary's share of each round, or returns "" for a version that is not a canary.
 func formatCanaryShare(share uint32) string {
@@ -94,13 +96,13 @@ func canaryUsers(s *state.State, users []api.PolicyUser) []api.PolicyUser {
 
 // canaryShare validates a policy submitted as a canary and returns its share in millionths, or 0 if it is not a
 // canary. It rejects a canary that equals the stable version, or that a campaign could not use.
-func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share float64) (uint32, error) {
+func (c *routes) canaryShare(ctx context.Context, policy *decide.Policy, share float64) (uint32, error) {
 	if share == 0 {
 		return 0, nil
 	}
 
-	arms := loop.Arms{Canary: policy, Share: uint32(math.Round(share * loop.MicroUnits))}
-	if err := loop.ValidateCanary(arms.Share); err != nil {
+	arms := decide.Arms{Canary: policy, Share: uint32(math.Round(share * evidence.MicroUnits))}
+	if err := decide.ValidateCanary(arms.Share); err != nil {
 		return 0, err
 	}
 

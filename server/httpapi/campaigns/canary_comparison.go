@@ -12,6 +12,8 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -169,7 +171,7 @@ func (c *routes) fillArmResults(ctx context.Context, trial *canaryTrial) error {
 
 			// Add each arm's effective sample size: its number of samples, discounted for their unequal weights.
 			for arm := range totals {
-				sampler, err := loop.NewSampler(trial.spaces[i], decided.Arm(arm == canaryArm))
+				sampler, err := loopspace.NewSampler(trial.spaces[i], decided.Arm(arm == canaryArm))
 				if err != nil {
 					return err
 				}
@@ -211,7 +213,7 @@ func armTotalsOfRound(r *state.Round, times, failures map[componentKey]component
 		// failures.
 		key := componentKey{decided.Number, component.Number}
 		switch {
-		case component.Domain == loop.Train:
+		case component.Domain == sample.Train:
 			arm.add(&armTotals{
 				samples:  progress.Quota,
 				accepted: progress.Committed,
@@ -219,7 +221,7 @@ func armTotalsOfRound(r *state.Round, times, failures map[componentKey]component
 				measured: times[key].Samples,
 				millis:   times[key].Total,
 			})
-		case component.Source == loop.SourceMixture:
+		case component.Source == loopspace.SourceMixture:
 			arm.add(&armTotals{evaluated: failures[key].Samples, failed: failures[key].Total})
 		}
 	}
@@ -230,14 +232,14 @@ func armTotalsOfRound(r *state.Round, times, failures map[componentKey]component
 // round.
 func boostedOnlyBy(space *loop.Space, r *loop.Round, canary bool) (names []string) {
 	boosts := func(arm bool, slice loop.Slice) bool {
-		return slices.ContainsFunc(r.Components, func(c loop.Component) bool {
-			return c.Domain == loop.Train && c.Canary == arm && c.Slice.Equal(slice)
+		return slices.ContainsFunc(r.Components, func(c loopspace.Component) bool {
+			return c.Domain == sample.Train && c.Canary == arm && c.Slice.Equal(slice)
 		})
 	}
 
 	for _, c := range r.Components {
 		// A boost is a training component with a slice. The one without a slice is the base.
-		if c.Domain != loop.Train || c.Canary != canary || len(c.Slice) == 0 || boosts(!canary, c.Slice) {
+		if c.Domain != sample.Train || c.Canary != canary || len(c.Slice) == 0 || boosts(!canary, c.Slice) {
 			continue
 		}
 		names = lists.AppendUnique(names, space.Describe(c.Slice)) // quota_by splits a slice

@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
@@ -160,7 +161,7 @@ func (c *routes) arm(ctx context.Context, campaignName, name string) (api.Experi
 
 		// Boosted is the share of the latest round's training samples that goes to specific slices.
 		for _, component := range round.Decision.Components {
-			if component.Domain == loop.Train.String() && len(component.Slice) > 0 {
+			if component.Domain == sample.Train.String() && len(component.Slice) > 0 {
 				out.Boosted += component.Share
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/budget"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
@@ -35,7 +36,7 @@ func describeArms(s *state.State, e *api.Experiment) {
 
 		// Keep the rules that apply to evaluation samples. The first arm is the control.
 		rules := append(loop.SettingsRules{{Settings: campaign.Campaign.Settings}}, campaign.Campaign.SettingsFor...)
-		rules = slices.DeleteFunc(rules, func(r loop.SettingsRule) bool { return r.Split == loop.Train.String() })
+		rules = slices.DeleteFunc(rules, func(r loop.SettingsRule) bool { return r.Split == sample.Train.String() })
 		if i == 0 {
 			controlTraits = traits
 			controlEvaluationRules = rules
@@ -45,7 +46,7 @@ func describeArms(s *state.State, e *api.Experiment) {
 		arm.Differs = slices.DeleteFunc(traits, func(trait string) bool {
 			return slices.Contains(controlTraits, trait)
 		})
-		if campaign.Requested[loop.Evaluation] > 0 && !reflect.DeepEqual(rules, controlEvaluationRules) {
+		if campaign.Requested[sample.Evaluation] > 0 && !reflect.DeepEqual(rules, controlEvaluationRules) {
 			e.Uneven = append(e.Uneven, arm.Arm+" generates its evaluation samples with other settings than the control")
 		}
 	}
@@ -74,7 +75,7 @@ func (c *routes) armCost(ctx context.Context, name string) (total, training api.
 
 	var trainingSpent state.Spent
 	for _, row := range budget.Apportion(campaign.Spent, splits, api.CauseLost) {
-		if row.Slice == loop.Train.String() {
+		if row.Slice == sample.Train.String() {
 			trainingSpent = trainingSpent.Plus(state.Spent{Millis: row.Millis, Micros: uint64(row.Cost)})
 		}
 	}

@@ -6,7 +6,8 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/verdicts"
 )
 
@@ -100,7 +101,7 @@ func addTask(ctx context.Context, e *api.Experiment, request verdicts.Request, m
 				out.Verdict = result.Sentence(model.arm.Arm, models[0].arm.Arm)
 				if sums := result.Overall; sums != nil {
 					lower, expected, upper := sums.Interval(.05) // 95% confidence
-					out.Difference = &loop.Interval{Lower: lower, Expected: expected, Upper: upper}
+					out.Difference = &evidence.Interval{Lower: lower, Expected: expected, Upper: upper}
 					out.Paired = int64(sums.N[1])
 				}
 			}
@@ -130,8 +131,8 @@ func addTask(ctx context.Context, e *api.Experiment, request verdicts.Request, m
 
 // groupSums is a row of the query groupSums.
 type groupSums struct {
-	Source loop.Source
-	loop.Grouped
+	Source space.Source
+	evidence.Grouped
 }
 
 // addRates adds a model's failure rates: on its evaluation set's examples from the target, and on its arm's mixture.
@@ -140,10 +141,10 @@ func addRates(ctx context.Context, source *verdicts.Source, outcomes string, m *
 	rows, err := verdicts.Rows[groupSums](ctx, source, query)
 	for _, row := range rows {
 		rate := row.Rate()
-		if row.Source == loop.SourceTarget {
+		if row.Source == space.SourceTarget {
 			m.Fails = &rate
 			m.Rows = int64(row.N)
-			m.Accuracy = &loop.Interval{Expected: 1 - rate.Expected, Lower: 1 - rate.Upper, Upper: 1 - rate.Lower}
+			m.Accuracy = &evidence.Interval{Expected: 1 - rate.Expected, Lower: 1 - rate.Upper, Upper: 1 - rate.Lower}
 		} else {
 			m.Yield = &rate // the failure rate on the arm's own mixture
 		}

@@ -14,6 +14,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -133,7 +134,7 @@ func Boosted(rounds []state.Round) []loop.Slice {
 		decided := &rounds[n].Decided.Round
 		latest := n == len(rounds)-1
 		for _, component := range decided.Components {
-			if component.Domain == loop.Train && len(component.Slice) > 0 {
+			if component.Domain == sample.Train && len(component.Slice) > 0 {
 				usage := findOrAdd(component.Slice)
 				usage.samples += component.Quota
 				usage.prioritised = usage.prioritised || latest

@@ -7,24 +7,28 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/server/httpapi/route/routetest"
 )
 
 func forecastSpace() *loop.Space {
 	return &loop.Space{Name: "s", Factors: []loop.Factor{
 		{Name: "light", Levels: []loop.Level{{Name: "low"}, {Name: "it's day"}}},
-		{Name: "angle", Kind: loop.Numeric, Levels: []loop.Level{{Name: "0..10", High: 10}}},
+		{Name: "angle", Kind: space.Numeric, Levels: []loop.Level{{Name: "0..10", High: 10}}},
 	}}
 }
 
 func TestBoostedSlices(t *testing.T) {
 	low, day, angle := loop.Slice{{Factor: 0, Level: 0}}, loop.Slice{{Factor: 0, Level: 1}}, loop.Slice{{Factor: 1, Level: 0}}
-	component := func(slice loop.Slice, quota uint64) loop.Component { return loop.Component{Slice: slice, Quota: quota} }
+	component := func(slice loop.Slice, quota uint64) space.Component {
+		return space.Component{Slice: slice, Quota: quota}
+	}
 	rounds := []state.Round{
-		{Decided: &loop.DecidedRound{Round: loop.Round{Components: []loop.Component{component(nil, 50), component(low, 40), component(angle, 10)}}}},
+		{Decided: &loop.DecidedRound{Round: loop.Round{Components: []space.Component{component(nil, 50), component(low, 40), component(angle, 10)}}}},
 		{Decided: &loop.DecidedRound{Round: loop.Round{
-			Components: []loop.Component{component(nil, 80), component(day, 20), {Domain: loop.Evaluation, Slice: loop.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 0}}, Quota: 99}},
-			Memory:     loop.Memory{Slices: []loop.Remembered{{Slice: low}, {Slice: angle, Quarantined: true}}},
+			Components: []space.Component{component(nil, 80), component(day, 20), {Domain: sample.Evaluation, Slice: loop.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 0}}, Quota: 99}},
+			Memory:     space.Memory{Slices: []space.Remembered{{Slice: low}, {Slice: angle, Quarantined: true}}},
 		}}},
 	}
 	if got := fmt.Sprint(Boosted(rounds)); got != fmt.Sprint([]loop.Slice{day, angle, low}) {

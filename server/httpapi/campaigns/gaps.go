@@ -12,6 +12,10 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	loopevidence "hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/server/httpapi/spaces"
 )
@@ -48,7 +52,7 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 	err = c.viewCampaign(ctx, in.Name, func(s *state.State, campaign *state.Campaign, campaignSpace *loop.Space) {
 		space = campaignSpace
 		sequence = s.Sequence()
-		query = leader.EvidenceQuery(s, campaign, &loop.Policy{Window: 1}, &models)
+		query = leader.EvidenceQuery(s, campaign, &decide.Policy{Window: 1}, &models)
 		unboosted = unboostedPart(s.Rounds(in.Name))
 	})
 	if err != nil {
@@ -92,7 +96,7 @@ func unboostedPart(rounds []state.Round) float64 {
 	var all, boosted uint64
 	for _, round := range rounds {
 		for _, component := range round.Decided.Round.Components {
-			if component.Domain == loop.Train {
+			if component.Domain == sample.Train {
 				all += component.Quota
 				if component.Reason != nil { // only a boost has a reason
 					boosted += component.Quota
@@ -136,18 +140,18 @@ func (g *gapQueries) addUnderrepresented(ctx context.Context, out *api.Gaps, unb
 		out.Until = route.RFC3339(rows[0].Latest)
 	}
 
-	var counts []loop.Represented
+	var counts []space.Represented
 	for _, row := range rows {
 		slice, ok := g.slice(row.Fixed)
 		if !ok {
 			continue // a level that this version does not have
 		}
 
-		counts = append(counts, loop.Represented{
+		counts = append(counts, space.Represented{
 			Slice:     slice,
-			Observed:  loop.Presence{Count: row.Things, Of: row.AllThings},
-			Made:      loop.Presence{Count: row.Samples, Of: row.AllSamples},
-			Evaluated: loop.Presence{Count: row.Examples, Of: row.AllExamples},
+			Observed:  space.Presence{Count: row.Things, Of: row.AllThings},
+			Made:      space.Presence{Count: row.Samples, Of: row.AllSamples},
+			Evaluated: space.Presence{Count: row.Examples, Of: row.AllExamples},
 		})
 		out.Samples = max(out.Samples, int64(row.AllSamples))
 	}
@@ -176,7 +180,7 @@ func (g *gapQueries) slice(fixed map[string]string) (slice loop.Slice, ok bool) 
 		if f < 0 || g.space.Factors[f].Level(level) < 0 {
 			return nil, false
 		}
-		slice = slice.With(loop.Predicate{Factor: f, Level: g.space.Factors[f].Level(level)})
+		slice = slice.With(space.Predicate{Factor: f, Level: g.space.Factors[f].Level(level)})
 	}
 	return slice, len(slice) > 0
 }
@@ -237,7 +241,7 @@ func (g *gapQueries) addBreakingAndCostly(ctx context.Context, out *api.Gaps, ev
 			out.PerThousand = total.PerThousand
 		}
 
-		for _, cost := range loop.Costly(bySlice, &total) {
+		for _, cost := range loopevidence.Costly(bySlice, &total) {
 			out.Costly = append(out.Costly, api.CostlySlice{
 				Name:        g.space.Describe(cost.Slice),
 				Slice:       g.space.Names(cost.Slice),
@@ -270,7 +274,7 @@ func (g *gapQueries) deploymentShares(ctx context.Context, candidates []loop.Sli
 		if err != nil {
 			return nil, err
 		}
-		r := loop.Represented{Observed: observed[i]}
+		r := space.Represented{Observed: observed[i]}
 		shares[i] = r.Deployed(target)
 	}
 	return shares, nil

@@ -13,7 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
+	"hone/loop/decide"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -202,7 +202,7 @@ func (c *routes) describeStored(ctx context.Context, stored state.PolicyPut) api
 
 		for _, user := range lists.Head(out.Campaigns, maxDryRuns) {
 			campaign, _ := s.Campaign(user.Campaign)
-			dryRuns = append(dryRuns, dryRun(s, &campaign, loop.Arms{Stable: v.Policy},
+			dryRuns = append(dryRuns, dryRun(s, &campaign, decide.Arms{Stable: v.Policy},
 				fmt.Sprintf("follow %s@%d", stored.Name, stored.Version)))
 		}
 	})
@@ -282,16 +282,16 @@ func policyDiff(a, b *state.PolicyVersion) api.PolicyDiff {
 		Name:    name,
 		From:    a.Policy.Version,
 		To:      b.Policy.Version,
-		Changes: append([]loop.PolicyChange{}, changes(a, b)...),
+		Changes: append([]decide.PolicyChange{}, changes(a, b)...),
 		Text: spec.Unified(humanize.Versioned(name, a.Policy.Version),
 			humanize.Versioned(name, b.Policy.Version), a.Document, b.Document),
 	}
 }
 
 // changes returns the differences between two versions. A change of the canary share comes first.
-func changes(a, b *state.PolicyVersion) (out []loop.PolicyChange) {
+func changes(a, b *state.PolicyVersion) (out []decide.PolicyChange) {
 	if a.Canary != b.Canary {
-		out = append(out, loop.PolicyChange{
+		out = append(out, decide.PolicyChange{
 			Key:  "canary",
 			From: formatCanaryShare(a.Canary),
 			To:   formatCanaryShare(b.Canary),

@@ -10,7 +10,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
-	"hone/loop"
+	"hone/loop/decide"
 )
 
 // maxDryRuns is the maximum number of campaigns against which a new version is dry-run. Each dry run decides a
@@ -40,7 +40,7 @@ func (c *routes) adoptPolicy(ctx context.Context, in *policyRequest[api.Adopt]) 
 				return command, nil, nil // the state machine rejects this
 			}
 
-			arms := loop.Arms{Stable: policy.Policy}
+			arms := decide.Arms{Stable: policy.Policy}
 			if canary, ok := s.Canary(name); ok && canary.Policy.Version != policy.Policy.Version &&
 				campaign.Campaign.TriesCanaries() {
 				arms.Canary = canary.Policy
@@ -52,7 +52,7 @@ func (c *routes) adoptPolicy(ctx context.Context, in *policyRequest[api.Adopt]) 
 
 // dryRun returns a function that dry-runs the campaign's next round with these policies and no evidence. An error
 // means that the campaign cannot use them.
-func dryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, action string) func() error {
+func dryRun(s *state.State, campaign *state.Campaign, arms decide.Arms, action string) func() error {
 	c := campaign.Campaign
 	decide := leader.DryRun(s, campaign, arms, time.Now())
 	return func() error {

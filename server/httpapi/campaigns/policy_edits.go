@@ -10,7 +10,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
-	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -85,7 +85,7 @@ func (c *routes) rollbackPolicy(ctx context.Context, in *policyRequest[api.Rollb
 
 func (c *routes) pinSlice(ctx context.Context, in *policyRequest[api.Pin]) (api.PolicyEdited, error) {
 	b := &in.Body
-	return c.setOverride(ctx, in.Name, spec.Pins, b.Because, loop.Override{
+	return c.setOverride(ctx, in.Name, spec.Pins, b.Because, space.Override{
 		Slice:   b.Slice,
 		Share:   b.Share,
 		Author:  b.Author,
@@ -96,7 +96,7 @@ func (c *routes) pinSlice(ctx context.Context, in *policyRequest[api.Pin]) (api.
 
 func (c *routes) banSlice(ctx context.Context, in *policyRequest[api.Ban]) (api.PolicyEdited, error) {
 	b := &in.Body
-	return c.setOverride(ctx, in.Name, spec.Bans, b.Because, loop.Override{
+	return c.setOverride(ctx, in.Name, spec.Bans, b.Because, space.Override{
 		Slice:   b.Slice,
 		Author:  b.Author,
 		Reason:  b.Reason,
@@ -107,7 +107,7 @@ func (c *routes) banSlice(ctx context.Context, in *policyRequest[api.Ban]) (api.
 // setOverride adds a pin (a slice with a fixed share) or a ban (an excluded slice) to a policy's document. list is
 // spec.Pins or spec.Bans. It fails while there is a canary: the edit could be meant for that or for the stable version.
 func (c *routes) setOverride(
-	ctx context.Context, name, list string, request api.Because, o loop.Override,
+	ctx context.Context, name, list string, request api.Because, o space.Override,
 ) (api.PolicyEdited, error) {
 	if o.Expired(leader.Day(time.Now())) {
 		return api.PolicyEdited{}, invalid.Errorf("expires", "%s is in the past", o.Expires).
@@ -123,7 +123,7 @@ func (c *routes) setOverride(
 
 // checkSliceKnown rejects a slice that is unknown to every campaign that uses the policy and still has rounds to
 // decide. If there is no such campaign, the slice cannot be checked.
-func checkSliceKnown(s *state.State, policy string, o *loop.Override) (err error) {
+func checkSliceKnown(s *state.State, policy string, o *space.Override) (err error) {
 	// Every campaign of the policy is behind version math.MaxInt.
 	for _, user := range campaignsBehind(s, policy, math.MaxInt) {
 		campaign, _ := s.Campaign(user.Campaign)

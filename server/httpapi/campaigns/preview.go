@@ -11,6 +11,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	loopspace "hone/loop/space"
 	"hone/server/photographs"
 )
@@ -150,7 +152,7 @@ func sliceChanges(space *loop.Space, before, next *loop.Round) []api.ShareChange
 	for i := range next.Components {
 		c := &next.Components[i]
 		for j := range shift {
-			if c.Domain == loop.Train && shift[j].Of(c) {
+			if c.Domain == sample.Train && shift[j].Of(c) {
 				out[j].Quota += c.Quota
 			}
 		}
@@ -195,7 +197,7 @@ func factorChanges(t *loopspace.Translation, before, next *loop.Round) ([]api.Fa
 // of max(0, 1 - before/next) over draws from next. It returns nil if a round has no training samples, or if the space
 // is so large that the probability of a scenario underflows.
 func mixtureChange(t *loopspace.Translation, before, next *loop.Round) (*float64, error) {
-	if before.Quota(loop.Train) == 0 || next.Quota(loop.Train) == 0 {
+	if before.Quota(sample.Train) == 0 || next.Quota(sample.Train) == 0 {
 		return nil, nil //nolint:nilnil // the figure does not apply
 	}
 
@@ -203,23 +205,23 @@ func mixtureChange(t *loopspace.Translation, before, next *loop.Round) (*float64
 		return nil, nil //nolint:nilnil // a job's scenarios have no density
 	}
 
-	from, err := loop.NewSampler(t.From, before)
-	to, nextErr := loop.NewSampler(t.To, next)
+	from, err := loopspace.NewSampler(t.From, before)
+	to, nextErr := loopspace.NewSampler(t.To, next)
 	if err := cmp.Or(err, nextErr); err != nil {
 		return nil, err
 	}
 
 	change := 0.0
 	for _, c := range next.Components {
-		if c.Domain != loop.Train {
+		if c.Domain != sample.Train {
 			continue
 		}
 
 		// Draw from each component in proportion to its share.
-		share := float64(c.Quota) / float64(next.Quota(loop.Train))
+		share := float64(c.Quota) / float64(next.Quota(sample.Train))
 		n := uint64(math.Ceil(share * changeSamples))
 		for index := range n {
-			scenario, err := to.Scenario(loop.Train, c.Number, index)
+			scenario, err := to.Scenario(sample.Train, c.Number, index)
 			if err != nil || to.Density(scenario.Codes) == 0 {
 				return nil, err // err is nil if the probability has underflowed
 			}
@@ -237,14 +239,14 @@ func mixtureChange(t *loopspace.Translation, before, next *loop.Round) (*float64
 // estimateRoundCost returns a round's size and its estimated cost, based on the cost per sample so far including
 // rejected attempts. If that is unknown, the cost is omitted.
 func (c *routes) estimateRoundCost(ctx context.Context, name string, r *loop.Round) api.Price {
-	p := api.Price{Training: r.Quota(loop.Train), Evaluation: r.Quota(loop.Evaluation)}
+	p := api.Price{Training: r.Quota(sample.Train), Evaluation: r.Quota(sample.Evaluation)}
 	spent, err := c.readSpending(ctx, name)
 	if err != nil {
 		c.Logger.Warn("cannot read generation times", "campaign", name, "error", err)
 		return p
 	}
 
-	p.Measured = lists.SumOf(spent.generationTimes, func(m loop.Made) int64 { return m.Accepted })
+	p.Measured = lists.SumOf(spent.generationTimes, func(m evidence.Made) int64 { return m.Accepted })
 	if p.Measured > 0 && spent.progress.Millis > 0 {
 		cost := spent.cost(spent.progress.Millis / float64(p.Measured) * float64(p.Training+p.Evaluation))
 		p.GPUSeconds = &cost.GPUSeconds
@@ -256,8 +258,8 @@ func (c *routes) estimateRoundCost(ctx context.Context, name string, r *loop.Rou
 
 // guards returns the limits that kept a round's mixture close to the target and to the previous round. day is the
 // day of the decision.
-func guards(space *loop.Space, policy *loop.Policy, r *loop.Round, day int) *api.Guards {
-	applies := func(o loop.Override) bool { return !o.Expired(day) }
+func guards(space *loop.Space, policy *decide.Policy, r *loop.Round, day int) *api.Guards {
+	applies := func(o loopspace.Override) bool { return !o.Expired(day) }
 	g := &api.Guards{
 		Floor:       policy.Floor,
 		MinimumRows: policy.MinimumRows,

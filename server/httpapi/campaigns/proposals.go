@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -90,11 +91,11 @@ func proposalResponse(s *state.State, campaign *state.Campaign, p *state.Proposa
 
 // shareChanges converts the changes in the shares of a round's components to their API form. A component is named by
 // its slice, except for the curriculum and the replay of failures.
-func shareChanges(space *loop.Space, changes []loop.ShareChange) (out []api.ShareChange) {
+func shareChanges(space *loop.Space, changes []loopspace.ShareChange) (out []api.ShareChange) {
 	const fixedPointOne = 1 << 32
 	for _, change := range changes {
 		name := space.Describe(change.Slice)
-		if change.Over == loop.OverCurriculum {
+		if change.Over == loopspace.OverCurriculum {
 			name = "the curriculum"
 		}
 		if change.Replay {
@@ -242,7 +243,7 @@ func checkRoundDue(
 
 // isAmended reports whether a proposal's budget (the sizes and constraints that it was decided with) has pins, bans
 // or scenarios from a user. The leader adds bans of its own for sign-off.
-func isAmended(b *loop.Budget) bool {
+func isAmended(b *loopspace.Budget) bool {
 	return b != nil && (len(b.Pins)+len(b.Submitted) > 0 || lists.Count(b.Bans, leader.IsSignOffBan) < len(b.Bans))
 }
 

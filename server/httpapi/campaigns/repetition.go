@@ -11,6 +11,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -44,7 +46,7 @@ func (c *routes) repeatDataset(ctx context.Context, in *repetitionRequest) (api.
 
 // checkRepetition returns an error unless a campaign's first round can repeat the distribution of a dataset.
 func (c *routes) checkRepetition(
-	ctx context.Context, from state.DatasetName, campaign *loop.Campaign, space *loop.Space, budget loop.Budget,
+	ctx context.Context, from state.DatasetName, campaign *loop.Campaign, space *loop.Space, budget space.Budget,
 ) error {
 	var source state.Campaign
 	var rounds leader.Repetition
@@ -81,7 +83,7 @@ func (c *routes) checkRepetition(
 		return invalid.Errorf("", "%s decides the whole first round", from.Name).
 			WithRemedy(`omit make, evaluation and decide, and write "canaries: none"`)
 	}
-	_, err := rounds.Decide(space, &loop.Policy{}, budget, campaign)
+	_, err := rounds.Decide(space, &decide.Policy{}, budget, campaign)
 	return err
 }
 

@@ -16,6 +16,9 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -34,9 +37,9 @@ func (c *routes) registerReplays(to huma.API) {
 type decisionInputs struct {
 	decided  *loop.DecidedRound
 	space    *loop.Space
-	arms     loop.Arms   // the policy and its canary, if any; empty if the campaign lists its samples explicitly
+	arms     decide.Arms // the policy and its canary, if any; empty if the campaign lists its samples explicitly
 	previous *loop.Round // nil for the first round
-	budget   loop.Budget
+	budget   space.Budget
 	seed     uint64
 	// repeating is the campaign if the round repeats a dataset, and repeated has that dataset's rounds.
 	repeating *loop.Campaign
@@ -125,7 +128,7 @@ func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loo
 		return nil, fmt.Errorf("%s hashes to %s: %w", decided.EvidenceKey, digest, errAltered)
 	}
 
-	e, err := loop.DecodeEvidence(encoded)
+	e, err := evidence.DecodeEvidence(encoded)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", decided.EvidenceKey, err)
 	}

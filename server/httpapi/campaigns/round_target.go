@@ -19,7 +19,7 @@ const minTargetMove = 0.005
 
 // addTarget says which observations a round's target follows, and how it differs from the previous round's. The round
 // need not have opened.
-func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *loop.Round, budget *loop.Budget) {
+func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *loop.Round, budget *space.Budget) {
 	adviseAdoption(out.Advice, s, budget)
 	recent := decide.FollowedObservations(round, budget)
 	if recent != nil {
@@ -43,7 +43,7 @@ func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *lo
 
 // adviseAdoption says how the campaign itself gets an edited space. The rounds of earlier releases keep the advice that
 // those gave, which is to create a new campaign.
-func adviseAdoption(advice *api.Advice, s *state.State, budget *loop.Budget) {
+func adviseAdoption(advice *api.Advice, s *state.State, budget *space.Budget) {
 	if advice == nil || budget == nil || budget.Revision < space.SmallCounts {
 		return
 	}
@@ -120,8 +120,8 @@ func targetMoves(t *space.Translation, previous, round *loop.Round) (moves []api
 
 // asObserved returns the space with the target that a budget's observations give it. Outcomes from deployment were
 // drawn from that target, and not from the declared one.
-func asObserved(s *loop.Space, budget *loop.Budget) *loop.Space {
-	if budget.Observed == nil || s.Approve == loop.ApproveRequired {
+func asObserved(s *loop.Space, budget *space.Budget) *loop.Space {
+	if budget.Observed == nil || s.Approve == space.ApproveRequired {
 		return s
 	}
 	if followed, _, err := space.Following(s, budget.Observed); err == nil {

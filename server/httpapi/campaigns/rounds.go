@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/server/photographs"
@@ -192,9 +193,9 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 	}
 
 	// The counts are those of the training samples or, if the round has none, of the evaluation samples.
-	domain := loop.Train
-	if decided.Quota(loop.Train) == 0 {
-		domain = loop.Evaluation
+	domain := sample.Train
+	if decided.Quota(sample.Train) == 0 {
+		domain = sample.Evaluation
 	}
 
 	var counts state.Counts
@@ -212,7 +213,7 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 
 	// Name the dataset versions that exist. A version has the number of the round that published it.
 	for _, set := range leader.DatasetsOf(campaign) {
-		if _, ok := s.Dataset(set.Name, decided.Number); ok && set.Domain == loop.Train {
+		if _, ok := s.Dataset(set.Name, decided.Number); ok && set.Domain == sample.Train {
 			out.Dataset = humanize.Versioned(set.Name, decided.Number)
 		} else if ok {
 			out.EvalDataset = humanize.Versioned(set.Name, decided.Number)

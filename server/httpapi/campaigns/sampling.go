@@ -6,6 +6,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // A forecast reads the factors of about sampleBudget samples, and of at least minPerComponent of each component.
@@ -45,8 +46,8 @@ type sampleCount struct {
 func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.JudgedBy, versions string) string {
 	minSelected := uint64(minPerComponent)
 	if s == (Sampling{}) {
-		minSelected = loop.MaxQuota
-		s.indexLimit = loop.MaxQuota
+		minSelected = sample.MaxQuota
+		s.indexLimit = sample.MaxQuota
 	}
 	var sliceCases []string
 	for i, slice := range slices {

@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/history"
 	"hone/server/httpapi/route"
 )
@@ -28,11 +29,11 @@ func formatDeadline(deadline int64) string {
 
 // countedDomain returns the domain that a campaign's counts refer to: training, or evaluation if it has no training
 // samples.
-func countedDomain(c *loop.Campaign) loop.Domain {
+func countedDomain(c *loop.Campaign) sample.Domain {
 	if c.Samples == 0 {
-		return loop.Evaluation
+		return sample.Evaluation
 	}
-	return loop.Train
+	return sample.Train
 }
 
 // describeInSpace fills in the fields of a campaign that name factors and levels of its space.
@@ -201,10 +202,10 @@ func describeSampleCounts(out *api.Campaign, campaign *state.Campaign, inFlight 
 	domain := countedDomain(campaign.Campaign)
 	out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
 	out.GivenUp = campaign.GivenUp[domain]
-	if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
-		evaluation := accounting(campaign.Requested[loop.Evaluation],
-			campaign.Domains[loop.Evaluation], inFlight[loop.Evaluation])
-		evaluation.GivenUp = campaign.GivenUp[loop.Evaluation]
+	if domain == sample.Train && campaign.Requested[sample.Evaluation]+campaign.GivenUp[sample.Evaluation] > 0 {
+		evaluation := accounting(campaign.Requested[sample.Evaluation],
+			campaign.Domains[sample.Evaluation], inFlight[sample.Evaluation])
+		evaluation.GivenUp = campaign.GivenUp[sample.Evaluation]
 		out.Evaluation = &evaluation
 	}
 

@@ -19,6 +19,8 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/evidence"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -27,14 +29,14 @@ import (
 // bounds memory, and each has a time limit.
 //
 // It estimates how often the model would fail on a simulated round by reweighting the evidence's outcomes (see
-// loop.OffPolicy). That is optimistic if the same rows decided the round, so it cross-validates: the rows are divided
+// decide.OffPolicy). That is optimistic if the same rows decided the round, so it cross-validates: the rows are divided
 // into folds, and the round is decided again without each fold. So each round is decided from a list of subsets of the
 // evidence, which gives a list of rounds:
 //
 //	[0]    from all rows: the round that is shown
 //	[1+f]  without fold f: only for the estimate
 //
-// A loop.Chain keeps the list that it last decided in Last, and continues each subset from its own previous round. If
+// A decide.Chain keeps the list that it last decided in Last, and continues each subset from its own previous round. If
 // Last has only one round, all subsets continue from that.
 const (
 	simulationTimeout = 90 * time.Second
@@ -55,12 +57,12 @@ func (c *routes) registerSimulations(to huma.API) {
 type simulationInputs struct {
 	campaign  state.Campaign
 	space     *loop.Space
-	candidate *loop.Policy       // from the request
-	current   *loop.Policy       // the campaign's own
+	candidate *decide.Policy     // from the request
+	current   *decide.Policy     // the campaign's own
 	rounds    []state.Round      // the campaign's rounds so far
 	query     loop.EvidenceQuery // selects the evidence that both policies need
 	// recentSamplers are those of the rounds from which the evidence's rows may have been drawn.
-	recentSamplers []*loop.Sampler
+	recentSamplers []*space.Sampler
 }
 
 func (c *routes) simulate(ctx context.Context, in *campaignRequest[api.Simulate]) (api.Simulation, error) {
@@ -141,7 +143,7 @@ func (c *routes) readSimulationInputs(
 		if round.SpaceVersion != sim.space.Version || round.Strategy == decide.StrategySubmitted {
 			continue
 		}
-		if sampler, err := loop.NewSampler(sim.space, round); err == nil {
+		if sampler, err := space.NewSampler(sim.space, round); err == nil {
 			sim.recentSamplers = append(sim.recentSamplers, sampler)
 		}
 	}
@@ -153,11 +155,11 @@ type projection struct {
 	inputs   *leader.Decision
 	evidence *loop.Evidence
 	subsets  []*loop.Evidence
-	chain    *loop.Chain
+	chain    *decide.Chain
 }
 
 // newProjection continues from the campaign's latest round, with the inputs that the leader would give the policy.
-func (c *routes) newProjection(ctx context.Context, sim *simulationInputs, policy *loop.Policy) (*projection, error) {
+func (c *routes) newProjection(ctx context.Context, sim *simulationInputs, policy *decide.Policy) (*projection, error) {
 	p := &projection{chain: sim.chain(policy), evidence: &loop.Evidence{}}
 	if len(sim.query.Models) == 0 { // without outcomes, no future round is simulated
 		return p, nil
@@ -230,14 +232,14 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 			"campaign %q has no evidence: its sealed model versions have no usable outcomes; post outcomes of an evaluation set drawn from the target or the mixture", name)
 	}
 
-	estimator, err := loop.NewOffPolicy(asObserved(sim.space, &current.inputs.Budget), evidence, sim.recentSamplers)
+	estimator, err := decide.NewOffPolicy(asObserved(sim.space, &current.inputs.Budget), evidence, sim.recentSamplers)
 	if err != nil {
 		return api.Simulation{}, err
 	}
 
 	current.divide(*evidence)
 	candidate.divide(*evidence)
-	result := loop.NewSimulation(sim.space)
+	result := decide.NewSimulation(sim.space)
 	for range cmp.Or(rounds, api.SimulatedRounds) {
 		if err := ctx.Err(); err != nil {
 			return api.Simulation{}, err
@@ -278,8 +280,8 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 }
 
 // chain returns a chain that decides the campaign's successive rounds with a policy.
-func (sim *simulationInputs) chain(p *loop.Policy) *loop.Chain {
-	return &loop.Chain{Space: sim.space, Policy: p, Seed: sim.campaign.Campaign.Seed}
+func (sim *simulationInputs) chain(p *decide.Policy) *decide.Chain {
+	return &decide.Chain{Space: sim.space, Policy: p, Seed: sim.campaign.Campaign.Seed}
 }
 
 // simulatePast recomputes past rounds, each from its own evidence and from the candidate's previous round.
@@ -295,7 +297,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 		return api.Simulation{}, err
 	}
 
-	result := loop.NewSimulation(sim.space)
+	result := decide.NewSimulation(sim.space)
 	candidate := sim.chain(sim.candidate)
 	var evidence *loop.Evidence
 	var canaryRoundNumbers []int // rounds with a canary
@@ -335,7 +337,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 		reported := i >= len(sim.rounds)-rounds
 
 		subsets := []*loop.Evidence{nil} // a round without evidence is decided once, from nil
-		var estimator *loop.OffPolicy
+		var estimator *decide.OffPolicy
 		if evidence != nil && evidence.Len() == 0 { // it has only scores, from which no failure rate follows
 			subsets[0] = evidence
 		} else if evidence != nil {
@@ -343,7 +345,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 			if !reported {
 				subsets = subsets[:1]
 			}
-			estimator, err = loop.NewOffPolicy(asObserved(sim.space, &inputs.budget), evidence, sim.recentSamplers)
+			estimator, err = decide.NewOffPolicy(asObserved(sim.space, &inputs.budget), evidence, sim.recentSamplers)
 			if err != nil {
 				return api.Simulation{}, err
 			}
@@ -399,7 +401,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 // decideAgain decides a past round from each subset of its evidence, with the stable policy that it had. For the full
 // evidence the stored round stands, unless a canary decided a part of it.
 func (inputs *decisionInputs) decideAgain(subsets []*loop.Evidence) ([]*loop.Round, error) {
-	actual := loop.Chain{Space: inputs.space, Policy: inputs.arms.Stable, Seed: inputs.seed}
+	actual := decide.Chain{Space: inputs.space, Policy: inputs.arms.Stable, Seed: inputs.seed}
 	if inputs.previous != nil {
 		actual.Last = []*loop.Round{inputs.previous}
 	}
@@ -412,7 +414,7 @@ func (inputs *decisionInputs) decideAgain(subsets []*loop.Evidence) ([]*loop.Rou
 
 // currentEvidence returns the current evidence and the generation times so far. A decision uses the times only if its
 // policy asks for them.
-func (c *routes) currentEvidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, []loop.Made, error) {
+func (c *routes) currentEvidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, []evidence.Made, error) {
 	if len(q.Models) == 0 {
 		return loop.Evidence{}, nil, nil
 	}
@@ -424,12 +426,12 @@ func (c *routes) currentEvidence(ctx context.Context, q loop.EvidenceQuery) (loo
 
 // learnedEntries returns the learn_from entries that the evidence covers. Evidence that lists none covers the
 // campaign's only entry.
-func learnedEntries(sim *simulationInputs, e *loop.Evidence) []loop.Learned {
+func learnedEntries(sim *simulationInputs, e *loop.Evidence) []space.Learned {
 	if e != nil && len(e.Learned) > 0 {
 		return e.Learned
 	}
-	return lists.Map(sim.campaign.Campaign.LearnFrom, func(l loop.LearnFrom) loop.Learned {
-		return loop.Learned{ModelLine: l.ModelLine, EvalSet: l.EvalSet, Task: l.Task, Importance: 1}
+	return lists.Map(sim.campaign.Campaign.LearnFrom, func(l loop.LearnFrom) space.Learned {
+		return space.Learned{ModelLine: l.ModelLine, EvalSet: l.EvalSet, Task: l.Task, Importance: 1}
 	})
 }
 

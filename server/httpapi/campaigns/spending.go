@@ -12,6 +12,10 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
+	loopevidence "hone/loop/evidence"
+	"hone/loop/sample"
+	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -21,7 +25,7 @@ type spending struct {
 	rounds   []state.Round
 	// generationTimes has the times of training samples by the slice of their component, and all others under the empty
 	// slice.
-	generationTimes []loop.Made
+	generationTimes []loopevidence.Made
 	// progress has the committed training samples (Samples), and the time and money spent (Millis, Money). Those include
 	// evaluation samples and wasted work, so Millis/Samples is the whole cost of a training sample.
 	progress loop.Progress
@@ -60,7 +64,7 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	for i := range spent.rounds {
 		round := &spent.rounds[i].Decided.Round
 		for _, component := range round.Components {
-			if component.Domain == loop.Train && len(component.Slice) > 0 {
+			if component.Domain == sample.Train && len(component.Slice) > 0 {
 				sliceByComponent[componentKey{round.Number, component.Number}] = component.Slice
 			}
 		}
@@ -70,7 +74,7 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	var evidence loop.Evidence
 	byGenerator := map[string]int64{}
 	for _, row := range rows {
-		evidence.AddMade(loop.Made{
+		evidence.AddMade(loopevidence.Made{
 			Slice:    sliceByComponent[row.componentKey],
 			Accepted: row.Accepted,
 			Rejected: row.Rejected,
@@ -142,7 +146,7 @@ func (p *spending) samplesFor(money float64) (uint64, error) {
 	}
 
 	samples := money / p.progress.Money * float64(p.progress.Samples)
-	return uint64(min(max(1, samples), float64(loop.MaxQuota))), nil
+	return uint64(min(max(1, samples), float64(sample.MaxQuota))), nil
 }
 
 // total returns the campaign's cost so far, or nil if it has generated nothing.
@@ -176,7 +180,7 @@ func (p *spending) total() *api.Spent {
 func (p *spending) sliceTime(slice loop.Slice) (millis, perSample float64) {
 	for _, m := range p.generationTimes {
 		if m.Slice.Equal(slice) {
-			millis = loop.Spent([]loop.Made{m})
+			millis = decide.Spent([]loopevidence.Made{m})
 			return millis, millis / float64(max(1, m.Accepted))
 		}
 	}
@@ -189,7 +193,7 @@ func (p *spending) sliceTime(slice loop.Slice) (millis, perSample float64) {
 func (p *spending) flatSlices(
 	space *loop.Space, forecasts []api.SliceForecast, forecastedSlices []loop.Slice,
 ) []api.FlatSlice {
-	var memory []loop.Remembered
+	var memory []loopspace.Remembered
 	if n := len(p.rounds); n > 0 {
 		memory = p.rounds[n-1].Decided.Round.Memory.Slices
 	}
@@ -235,7 +239,7 @@ func (p *spending) addQuotaHistory(flat *api.FlatSlice, slice loop.Slice) {
 		round := &p.rounds[i].Decided.Round
 		var quota uint64
 		for _, component := range round.Components {
-			if component.Domain == loop.Train && component.Slice.Equal(slice) {
+			if component.Domain == sample.Train && component.Slice.Equal(slice) {
 				quota += component.Quota
 			}
 		}

@@ -8,21 +8,24 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/loop/space"
 )
 
 // Spending adds up over slices and attempts. A slice that no longer pays is named, with the amount that a round no
 // longer spends on it.
 func TestSpending(t *testing.T) {
 	low, day := loop.Slice{{Factor: 0, Level: 0}}, loop.Slice{{Factor: 0, Level: 1}}
-	round := func(number int, low_, day_ uint64, memory ...loop.Remembered) state.Round {
-		return state.Round{Decided: &loop.DecidedRound{Round: loop.Round{Number: number, Memory: loop.Memory{Slices: memory},
-			Components: []loop.Component{{Quota: 50}, {Number: 1, Slice: low, Quota: low_}, {Number: 2, Slice: day, Quota: day_}, {Domain: loop.Evaluation, Slice: low, Quota: 9}}}}}
+	round := func(number int, low_, day_ uint64, memory ...space.Remembered) state.Round {
+		return state.Round{Decided: &loop.DecidedRound{Round: loop.Round{Number: number, Memory: space.Memory{Slices: memory},
+			Components: []space.Component{{Quota: 50}, {Number: 1, Slice: low, Quota: low_}, {Number: 2, Slice: day, Quota: day_}, {Domain: sample.Evaluation, Slice: low, Quota: 9}}}}}
 	}
 	p := &spending{
-		campaign: state.Campaign{Campaign: &loop.Campaign{Name: "c", Samples: 1000, Rounds: 5, Money: 50, Price: loop.Price{GPUHour: 3.6, Currency: "EUR"}, Evaluation: loop.EvaluationPlan{Target: 20}}},
+		campaign: state.Campaign{Campaign: &loop.Campaign{Name: "c", Samples: 1000, Rounds: 5, Money: 50, Price: loop.Price{GPUHour: 3.6, Currency: "EUR"}, Evaluation: space.EvaluationPlan{Target: 20}}},
 		rounds: []state.Round{round(1, 0, 0), round(2, 40, 10), round(3, 60, 10),
-			round(4, 5, 40, loop.Remembered{Slice: low, Damping: .25, Round: 2}, loop.Remembered{Slice: day, Damping: 1, Round: 2})},
-		generationTimes: []loop.Made{{Accepted: 200, Millis: 200_000}, {Slice: low, Accepted: 100, Rejected: 50, Millis: 200_000}, {Slice: day, Accepted: 60, Millis: 60_000}},
+			round(4, 5, 40, space.Remembered{Slice: low, Damping: .25, Round: 2}, space.Remembered{Slice: day, Damping: 1, Round: 2})},
+		generationTimes: []evidence.Made{{Accepted: 200, Millis: 200_000}, {Slice: low, Accepted: 100, Rejected: 50, Millis: 200_000}, {Slice: day, Accepted: 60, Millis: 60_000}},
 		progress:        loop.Progress{Round: 4, Decided: 305, Samples: 300, Evaluation: 60},
 	}
 	p.progress.Spend(p.campaign.Campaign, p.generationTimes)

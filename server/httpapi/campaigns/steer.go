@@ -14,6 +14,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
@@ -154,7 +155,7 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	}
 
 	next := in.newTotals(&campaign)
-	allDecided := next.Rounds == campaign.Round && next.Samples == campaign.Domains[loop.Train].Quota
+	allDecided := next.Rounds == campaign.Round && next.Samples == campaign.Domains[sample.Train].Quota
 	if allDecided && in.Body.Money != nil && next.Money != campaign.Campaign.Money {
 		return state.Command{}, loop.Conflict("rounds",
 			"all %d rounds are decided, so more money would buy nothing: add rounds as well", next.Rounds)
@@ -202,7 +203,7 @@ func (in *extendRequest) newTotals(campaign *state.Campaign) loop.Campaign {
 	next.SamplesPerRound = 0
 	if perRound := cmp.Or(in.Body.SamplesPerRound, campaign.WantedPerRound); perRound > 0 {
 		extension := state.ExtendCampaign{SamplesPerRound: perRound}
-		totals := extension.UpToNextRound(&next, campaign.Round, campaign.Domains[loop.Train].Quota)
+		totals := extension.UpToNextRound(&next, campaign.Round, campaign.Domains[sample.Train].Quota)
 		next.Samples = totals.Samples
 		next.Rounds = totals.Rounds
 
@@ -232,7 +233,7 @@ func (in *extendRequest) newTotals(campaign *state.Campaign) loop.Campaign {
 		if next.ByMoney && in.Body.Samples == nil {
 			// Only money limits this campaign, so Samples is just a plan: at least PilotSamples per remaining round.
 			// The leader works out what the money buys when the next round is due.
-			decided := campaign.Domains[loop.Train].Quota
+			decided := campaign.Domains[sample.Train].Quota
 			remainingRounds := uint64(max(0, next.Rounds-campaign.Round))
 			next.Samples = max(next.Samples, decided+remainingRounds*loop.PilotSamples)
 		}

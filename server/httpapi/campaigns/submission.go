@@ -16,7 +16,7 @@ import (
 // readSubmission resolves the scenarios of an amendment in the campaign's space. It returns nil if there are none.
 func (c *routes) readSubmission(
 	ctx context.Context, in *roundRequest[api.Amend],
-) (submitted []loop.SubmittedScenario, err error) {
+) (submitted []spaces.SubmittedScenario, err error) {
 	var space *loop.Space
 	err = c.viewCampaign(ctx, in.Name, func(_ *state.State, _ *state.Campaign, s *loop.Space) { space = s })
 	if err != nil {
@@ -28,7 +28,7 @@ func (c *routes) readSubmission(
 		if err != nil {
 			return nil, err
 		}
-		submitted = append(submitted, loop.SubmittedScenario{Position: i, Slice: r.Slice, Values: r.Values})
+		submitted = append(submitted, spaces.SubmittedScenario{Position: i, Slice: r.Slice, Values: r.Values})
 	}
 	return submitted, nil
 }
@@ -51,7 +51,7 @@ func scenarioTexts(space *loop.Space, scenario map[string]any) map[string]string
 // numberText spells a number as the only level that equals it, if there is one: JSON does not tell 1 from 1.0.
 func numberText(space *loop.Space, factor string, value float64) string {
 	var equal []loop.Level
-	if f := space.Factor(factor); f >= 0 && space.Factors[f].Kind != loop.Numeric {
+	if f := space.Factor(factor); f >= 0 && space.Factors[f].Kind != spaces.Numeric {
 		equal = lists.Filter(space.Factors[f].Levels, func(level loop.Level) bool {
 			number, err := strconv.ParseFloat(level.Name, 64)
 			return err == nil && number == value

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -49,7 +50,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 	}
 
 	// Choose the slices: the round's damped and quarantined ones and the unlearnable ones, or else the requested one.
-	var chosen []loop.Remembered
+	var chosen []space.Remembered
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
 		if !ok {
@@ -68,7 +69,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 		if err != nil {
 			return api.Suspects{}, err
 		}
-		chosen = []loop.Remembered{{Slice: slice, Damping: undamped}}
+		chosen = []space.Remembered{{Slice: slice, Damping: undamped}}
 	}
 
 	// Without a sealed model version, there are no outcomes to query, and no schema is needed.
@@ -129,7 +130,7 @@ type suspectEntry struct {
 }
 
 // newSuspectEntry returns the entry of a slice, without its failures.
-func (inputs *campaignSnapshot) newSuspectEntry(entry int, r *loop.Remembered) suspectEntry {
+func (inputs *campaignSnapshot) newSuspectEntry(entry int, r *space.Remembered) suspectEntry {
 	from := &inputs.campaign.LearnFrom[entry]
 	out := suspectEntry{api.SuspectSlice{
 		ModelLine:   from.ModelLine,
@@ -165,7 +166,7 @@ func (inputs *campaignSnapshot) unlearnable(
 
 		for i, slice := range inputs.slices {
 			if f := curves.forecast(i); len(slice) > 0 && f.Outlook == loop.Unlearnable {
-				out = append(out, inputs.newSuspectEntry(entry, &loop.Remembered{
+				out = append(out, inputs.newSuspectEntry(entry, &space.Remembered{
 					Slice:    slice,
 					Damping:  undamped,
 					Sentence: f.Sentence,
@@ -178,9 +179,9 @@ func (inputs *campaignSnapshot) unlearnable(
 }
 
 // damped returns the quarantined slices, and then the damped ones, most damped first.
-func damped(memory []loop.Remembered) []loop.Remembered {
-	filtered := lists.Filter(memory, func(r loop.Remembered) bool { return r.Quarantined || r.Damping < undamped })
-	slices.SortStableFunc(filtered, func(a, b loop.Remembered) int {
+func damped(memory []space.Remembered) []space.Remembered {
+	filtered := lists.Filter(memory, func(r space.Remembered) bool { return r.Quarantined || r.Damping < undamped })
+	slices.SortStableFunc(filtered, func(a, b space.Remembered) int {
 		return cmp.Or(trueFirst(a.Quarantined, b.Quarantined), cmp.Compare(a.Damping, b.Damping))
 	})
 	return filtered

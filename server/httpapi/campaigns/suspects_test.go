@@ -9,12 +9,13 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/route/routetest"
 )
 
 func TestDamped(t *testing.T) {
 	slice := func(level int) loop.Slice { return loop.Slice{{Level: level}} }
-	memory := []loop.Remembered{
+	memory := []space.Remembered{
 		{Slice: slice(0), Damping: .5}, {Slice: slice(1), Damping: 1}, {Slice: slice(2), Damping: .25, Quarantined: true},
 		{Slice: slice(3), Damping: .3}, {Slice: slice(4), Damping: 1, Quarantined: true}, {Slice: slice(5), Damping: .5},
 	}

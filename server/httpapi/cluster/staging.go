@@ -120,7 +120,7 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 		return stagedBytes{}, err
 	}
 
-	unit, err := loop.ParseUnit(in.Unit)
+	unit, err := sample.ParseUnit(in.Unit)
 	if err != nil {
 		return stagedBytes{}, err
 	}

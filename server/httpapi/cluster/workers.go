@@ -14,6 +14,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -52,7 +53,7 @@ func (c *routes) registerWorkers(to huma.API) {
 // steerWorker holds, drains or releases a worker, and returns it. A drain names the worker's process, so that a restart
 // ends it.
 func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.WorkerState) (api.Worker, error) {
-	if !loop.ValidName(in.Name) {
+	if !sample.ValidName(in.Name) {
 		return api.Worker{}, invalid.Errorf("name", "%q is not a valid worker name", in.Name)
 	}
 

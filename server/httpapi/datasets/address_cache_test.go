@@ -12,6 +12,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -30,7 +31,7 @@ func (s *shelves) AddressesFrom(ctx context.Context, key string, first int64) it
 				yield(loop.Address{}, err)
 				return
 			}
-			if !yield(loop.Address{Key: fmt.Sprint(key, i/2), Offset: int64(i) << 40, Length: loop.MaxSampleBytes}, nil) {
+			if !yield(loop.Address{Key: fmt.Sprint(key, i/2), Offset: int64(i) << 40, Length: sample.MaxSampleBytes}, nil) {
 				return
 			}
 		}
@@ -48,7 +49,7 @@ func TestAddresses(t *testing.T) {
 		find := func(key string) {
 			t.Helper()
 			at, err := a.lookup(t.Context(), version(key, 3), []int64{2, 0, 2})
-			want := []loop.Address{{Key: key + "1", Offset: 2 << 40, Length: loop.MaxSampleBytes}, {Key: key + "0", Length: loop.MaxSampleBytes}}
+			want := []loop.Address{{Key: key + "1", Offset: 2 << 40, Length: sample.MaxSampleBytes}, {Key: key + "0", Length: sample.MaxSampleBytes}}
 			if err != nil || len(at) != 3 || at[0] != want[0] || at[1] != want[1] || at[2] != want[0] {
 				t.Fatalf("%+v, %v", at, err)
 			}

@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -271,21 +272,21 @@ const (
 func (n *codeCounts) addSample(round int, codesByFactor []loop.Code) {
 	n.rounds[round]++
 	for f, code := range codesByFactor {
-		if code == loop.Unknown {
+		if code == space.Unknown {
 			continue
 		}
 
 		n.byCodes[codePair{f, anyLevel, noFactor, noFactor}]++
-		if code != loop.Absent {
+		if code != space.Absent {
 			n.byCodes[codePair{f, int(code), noFactor, noFactor}]++
 		}
 
 		for g, other := range codesByFactor[:f] {
-			if other == loop.Unknown {
+			if other == space.Unknown {
 				continue
 			}
 			n.byCodes[codePair{g, anyLevel, f, anyLevel}]++
-			if code != loop.Absent && other != loop.Absent {
+			if code != space.Absent && other != space.Absent {
 				n.byCodes[codePair{g, int(other), f, int(code)}]++
 			}
 		}

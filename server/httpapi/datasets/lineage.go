@@ -14,13 +14,15 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
 // why returns a sample's lineage: the round that requested it, and the models trained on it. Only the location of
 // its row comes from the view; the rest comes from the decisions in the state.
 func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, err error) {
-	digest, err := loop.ParseDigest(in.Digest)
+	digest, err := sample.ParseDigest(in.Digest)
 	if err != nil {
 		return out, err
 	}
@@ -177,7 +179,7 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 	own := expanded.scenarios.Translation.From
 	var terms []string
 	for f, code := range scenario.Codes {
-		if code != loop.Absent {
+		if code != space.Absent {
 			terms = append(terms, own.Factors[f].Name+"="+own.Factors[f].Levels[code].Name)
 		}
 	}

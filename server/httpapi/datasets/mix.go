@@ -18,6 +18,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/server/httpapi/route"
 )
 
@@ -25,7 +26,7 @@ import (
 type mixSource struct {
 	from   state.DatasetVersion
 	space  string
-	origin loop.Origin
+	origin evidence.Origin
 	// available is the number of samples that are not revoked, and take is how many of them go into the mix.
 	available, take uint64
 	// rows, if set, has the ranges of rows to which the source is restricted.
@@ -98,7 +99,7 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 			return nil, 0, err
 		}
 
-		source := mixSource{from: from, origin: loop.Synthetic, available: from.Samples - from.Revoked()}
+		source := mixSource{from: from, origin: evidence.Synthetic, available: from.Samples - from.Revoked()}
 		if from.Import != nil {
 			source.origin = from.Import.Origin
 		}

@@ -16,6 +16,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // With weights: present, every sample's weight changes with each version. A manifest cannot hold such weights, because
@@ -39,7 +40,7 @@ func hasPresentWeights(s *state.State, source *state.Source) bool {
 		return false
 	}
 	last := source.Selection[len(source.Selection)-1]
-	return last.Domain == loop.Train && s.KeysAt(source.Campaign, last.Round).Weights == loop.WeightsPresent
+	return last.Domain == sample.Train && s.KeysAt(source.Campaign, last.Round).Weights == loop.WeightsPresent
 }
 
 // weights streams the weight of each row of a version.

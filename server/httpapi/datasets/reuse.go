@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/spec/specfile"
@@ -45,7 +46,7 @@ type sourceRow struct {
 }
 
 func (c *routes) reusable(ctx context.Context, in *reuseRequest) (*huma.StreamResponse, error) {
-	unit, err := loop.ParseUnit(in.Unit)
+	unit, err := sample.ParseUnit(in.Unit)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +154,7 @@ func (u *campaignUnit) placeOf(unit loop.Unit) place {
 
 // draw sets the scenarios, up to the first that the round lacks.
 func (u *campaignUnit) draw(unit loop.Unit) {
-	sampler, err := loop.NewSampler(&u.Space, &u.Round)
+	sampler, err := space.NewSampler(&u.Space, &u.Round)
 	if err != nil {
 		return
 	}
@@ -213,7 +214,7 @@ func (c *routes) sendIntact(ctx context.Context, rows []sourceRow) *huma.StreamR
 		for bytes, readErr := range c.prefetcher.read(ctx, addresses) {
 			wanted := rows[0].Digest
 			rows = rows[1:]
-			_, _, digest, err := loop.ReadSample(bytes, len(bytes))
+			_, _, digest, err := sample.ReadSample(bytes, len(bytes))
 			if readErr != nil || err != nil || digest.String() != wanted {
 				continue
 			}
@@ -221,6 +222,6 @@ func (c *routes) sendIntact(ctx context.Context, rows []sourceRow) *huma.StreamR
 				return
 			}
 		}
-		_, _ = response.BodyWriter().Write(loop.AppendEnd(nil)) // fails if the worker has disconnected
+		_, _ = response.BodyWriter().Write(sample.AppendEnd(nil)) // fails if the worker has disconnected
 	}}
 }

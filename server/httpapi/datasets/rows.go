@@ -19,6 +19,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
@@ -229,7 +230,7 @@ func (x *expansion) imported(ctx context.Context, row *api.ManifestRow) (*loop.I
 			Index:  row.Index,
 			Digest: row.Digest,
 			Scenario: loop.Scenario{
-				Codes:     slices.Repeat([]loop.Code{loop.Unknown}, factors),
+				Codes:     slices.Repeat([]loop.Code{space.Unknown}, factors),
 				Fractions: make([]uint32, factors),
 			},
 		}, nil
@@ -381,7 +382,7 @@ func (x *expansion) describe(ctx context.Context, row *api.ManifestRow) (out api
 	out = api.Row{
 		ManifestRow: *row,
 		Key:         name.Key(),
-		Seed:        loop.SampleSeed(x.seed, name),
+		Seed:        sample.SampleSeed(x.seed, name),
 		Described:   describeIn(x.scenarios.Translation, scenario),
 	}
 	round := &x.scenarios.Round.Round

@@ -12,6 +12,7 @@ import (
 	"hone/api/descriptions"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -59,7 +60,7 @@ func (c *routes) registerSamples(to huma.API) {
 }
 
 func (c *routes) sample(ctx context.Context, in *route.DigestPath) (*huma.StreamResponse, error) {
-	digest, err := loop.ParseDigest(in.Digest)
+	digest, err := sample.ParseDigest(in.Digest)
 	if err != nil {
 		return nil, err
 	}

@@ -63,13 +63,13 @@ func (x *expansion) withRemovedLevels() *loop.Space {
 	extended.Factors = slices.Clone(extended.Factors)
 	for _, t := range x.earlier {
 		for old, factor := range t.From.Factors {
-			if t.Factor(old) < 0 || factor.Kind == loop.Numeric {
+			if t.Factor(old) < 0 || factor.Kind == space.Numeric {
 				continue
 			}
 
 			f := &extended.Factors[t.Factor(old)]
 			for l, level := range factor.Levels {
-				if t.Level(old, l) < 0 && f.Level(level.Name) < 0 && f.Kind != loop.Numeric {
+				if t.Level(old, l) < 0 && f.Level(level.Name) < 0 && f.Kind != space.Numeric {
 					f.Levels = append(slices.Clip(f.Levels), loop.Level{Name: level.Name})
 				}
 			}
@@ -102,7 +102,7 @@ func (x *expansion) generatedScenario(name loop.Name) (loop.Scenario, error) {
 	scenario := t.Scenario(generated)
 	for old, code := range generated.Codes {
 		f := t.Factor(old)
-		if f < 0 || scenario.Codes[f] != loop.Unknown || x.space.Factors[f].Kind == loop.Numeric {
+		if f < 0 || scenario.Codes[f] != space.Unknown || x.space.Factors[f].Kind == space.Numeric {
 			continue
 		}
 		if level := x.space.Factors[f].Level(t.From.Text(old, code)); level >= 0 {
@@ -123,7 +123,7 @@ func describeIn(t *space.Translation, generated loop.Scenario) api.Described {
 	described := api.DescribeImported(t.To, &loop.ImportedSample{Scenario: scenario})
 	for old := range t.From.Factors {
 		f := t.Factor(old)
-		if f < 0 || scenario.Codes[f] != loop.Unknown {
+		if f < 0 || scenario.Codes[f] != space.Unknown {
 			continue
 		}
 
@@ -131,9 +131,9 @@ func describeIn(t *space.Translation, generated loop.Scenario) api.Described {
 		factor := &t.To.Factors[f]
 		value, wasNumeric := t.From.Value(old, generated)
 		switch {
-		case wasNumeric && factor.Kind == loop.Numeric:
+		case wasNumeric && factor.Kind == space.Numeric:
 			described.Scenario[factor.Name] = value
-		case !wasNumeric && factor.Kind != loop.Numeric:
+		case !wasNumeric && factor.Kind != space.Numeric:
 			described.Scenario[factor.Name] = t.From.Text(old, generated.Codes[old])
 		}
 	}

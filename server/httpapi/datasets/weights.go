@@ -6,7 +6,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 )
 
@@ -31,7 +31,7 @@ func datasetDescriber(s *state.State) func(*state.DatasetVersion) api.Dataset {
 				round, ok := s.Round(key.campaign, key.number)
 				unweighted[key] = ok && space.HasChosenScenarios(&round.Decided.Round)
 			}
-			return selected.Domain == loop.Train && unweighted[key]
+			return selected.Domain == sample.Train && unweighted[key]
 		})
 	}
 

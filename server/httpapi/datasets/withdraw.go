@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -38,7 +39,7 @@ func (c *routes) withdrawUnits(ctx context.Context, in *withdrawUnitsRequest) (a
 
 	withdrawn, err := c.revoke(ctx, api.Steer{Author: in.Worker, Reason: in.Body.Reason}, func(command *state.Revoke) error {
 		for _, id := range in.Body.Units {
-			unit, err := loop.ParseUnit(id)
+			unit, err := sample.ParseUnit(id)
 			if err != nil {
 				return err
 			}

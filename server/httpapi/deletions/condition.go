@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -111,7 +112,7 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attemptsSQL string, al
 		campaign string
 		round    int
 	}
-	samplers := map[campaignRound]*loop.Sampler{}
+	samplers := map[campaignRound]*space.Sampler{}
 	for _, sample := range all {
 		var definition loop.Definition
 		s.Node.View(func(current *state.State) {
@@ -125,7 +126,7 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attemptsSQL string, al
 		round := campaignRound{sample.campaign, sample.name.Round}
 		if samplers[round] == nil {
 			var err error
-			samplers[round], err = loop.NewSampler(&definition.Space, &definition.Round)
+			samplers[round], err = space.NewSampler(&definition.Space, &definition.Round)
 			if err != nil {
 				return err
 			}

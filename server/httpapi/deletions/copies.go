@@ -15,6 +15,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/annotation"
 	"hone/media/imagefile"
 )
@@ -135,7 +136,7 @@ func (s *traceSearch) fingerprintsAt(
 		}
 	}
 
-	reducedSample, _ := loop.SampleDigest([]loop.Member{reduced}) // fails only if there is no image
+	reducedSample, _ := sample.SampleDigest([]loop.Member{reduced}) // fails only if there is no image
 	return fingerprints{
 		file:          sha256.Sum256(image.Bytes),
 		reduced:       sha256.Sum256(reduced.Bytes),
@@ -159,6 +160,6 @@ func (c *routes) membersAt(ctx context.Context, address loop.Address) ([]loop.Me
 		return nil, err
 	}
 
-	_, members, _, _ := loop.ReadSample(entries, loop.MaxSampleBytes) // a damaged sample has no members
+	_, members, _, _ := sample.ReadSample(entries, sample.MaxSampleBytes) // a damaged sample has no members
 	return members, nil
 }

@@ -14,6 +14,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // occurrence is a sample in a dataset version or an unused one in a pack. The row and the address of an
@@ -29,7 +30,7 @@ type occurrence struct {
 // component names a component of a campaign's round, or of an imported version. origin is the campaign or the dataset.
 type component struct {
 	origin        string
-	domain        loop.Domain
+	domain        sample.Domain
 	round, number int
 }
 
@@ -156,7 +157,7 @@ func (c *routes) unusedSamples(ctx context.Context) (found []occurrence, _ error
 
 			for key, members := range samples {
 				name, keyErr := loop.ParseKey(key)
-				if digest, err := loop.SampleDigest(members); keyErr == nil && err == nil {
+				if digest, err := sample.SampleDigest(members); keyErr == nil && err == nil {
 					found = append(found, occurrence{digest: digest, campaign: campaign, name: name})
 				}
 			}

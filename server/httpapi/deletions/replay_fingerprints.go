@@ -11,6 +11,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // Releases before 0.7 recorded only the fingerprints of an erasure. To repeat it, a restore reads all imported samples.
@@ -101,7 +102,7 @@ func (c *routes) findFingerprinted(
 			if wanted[fingerprint] == 0 {
 				continue
 			}
-			digest, err := loop.SampleDigest(members)
+			digest, err := sample.SampleDigest(members)
 			if err != nil {
 				return nil, err
 			}

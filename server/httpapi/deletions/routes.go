@@ -16,6 +16,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -416,7 +417,7 @@ type unsealRequest struct {
 }
 
 func (c *routes) unseal(ctx context.Context, in *unsealRequest) (api.Deletion, error) {
-	if !loop.ValidName(in.Line) {
+	if !sample.ValidName(in.Line) {
 		return api.Deletion{}, loop.NotFound("model", "there is no model line %q", in.Line)
 	}
 	return c.delete(ctx, &in.Body, state.DeleteSeal, in.Line+"@"+in.Version, func(*state.Delete) error { return nil })

@@ -14,6 +14,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -47,18 +49,18 @@ func (c *routes) publishAnswers(ctx context.Context, in *route.Named) (api.Answe
 
 // Publish brings both datasets of answers of a dataset's queue up to date, and names their versions. It is idempotent.
 func Publish(ctx context.Context, s *route.Server, dataset string) (out api.Answers, err error) {
-	out.Chosen, err = publishWithRetries(ctx, publication{Server: s, dataset: dataset, domain: loop.Train})
+	out.Chosen, err = publishWithRetries(ctx, publication{Server: s, dataset: dataset, domain: sample.Train})
 	if err != nil {
 		return out, err
 	}
-	out.Random, err = publishWithRetries(ctx, publication{Server: s, dataset: dataset, domain: loop.Evaluation})
+	out.Random, err = publishWithRetries(ctx, publication{Server: s, dataset: dataset, domain: sample.Evaluation})
 	return out, err
 }
 
 // KeepAwaited copies the examples of a version that are out for labelling, so that they outlive it. It is idempotent.
 func KeepAwaited(ctx context.Context, s *route.Server, version state.DatasetName) error {
 	_, err := publishWithRetries(ctx,
-		publication{Server: s, dataset: version.Name, domain: loop.Train, awaitedOf: version.Version})
+		publication{Server: s, dataset: version.Name, domain: sample.Train, awaitedOf: version.Version})
 	return err
 }
 
@@ -78,7 +80,7 @@ type publication struct {
 	*route.Server
 	// dataset is the one whose examples were labelled. domain is Train for the chosen ones, and otherwise Evaluation.
 	dataset string
-	domain  loop.Domain
+	domain  sample.Domain
 	// awaitedOf, if set, selects the awaited examples of that version of dataset instead of the answers.
 	awaitedOf int
 
@@ -94,7 +96,7 @@ type publication struct {
 
 	// space describes the scenarios of all samples that were read, and origin is that of their versions.
 	space  *loop.Space
-	origin loop.Origin
+	origin evidence.Origin
 }
 
 // storedSample is a sample of an imported version, with the address of its bytes.
@@ -111,7 +113,7 @@ func (p *publication) run(ctx context.Context) (string, error) {
 	isPublished := false
 	p.View(ctx, func(s *state.State) {
 		p.epoch = s.Epoch()
-		p.answers = s.Answers(p.dataset, p.domain == loop.Evaluation)
+		p.answers = s.Answers(p.dataset, p.domain == sample.Evaluation)
 		if p.awaitedOf != 0 {
 			p.answers = s.Awaited(p.dataset, p.awaitedOf)
 		}
@@ -219,7 +221,7 @@ func (p *publication) readWithAnswer(ctx context.Context, a loop.Address, answer
 	if err != nil {
 		return nil, err
 	}
-	_, members, _, err := loop.ReadSample(entries, loop.MaxSampleBytes)
+	_, members, _, err := sample.ReadSample(entries, sample.MaxSampleBytes)
 	if err != nil || p.awaitedOf != 0 { // an awaited example has no answer yet
 		return members, err
 	}
@@ -296,7 +298,7 @@ func (p *publication) readVersion(ctx context.Context, v *state.DatasetVersion) 
 		return nil, replica.ErrStale
 	}
 	p.space = current
-	if p.origin != loop.Synthetic { // the answers are real only if all their versions are
+	if p.origin != evidence.Synthetic { // the answers are real only if all their versions are
 		p.origin = v.Import.Origin
 	}
 

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -28,7 +29,7 @@ type packWriter struct {
 func (w *packWriter) add(ctx context.Context, rows []loop.SampleRow, key string, members []loop.Member) (err error) {
 	row := &rows[len(rows)-1]
 	offset := len(w.entries)
-	w.entries, row.Digest, err = loop.AppendSample(w.entries, key, members)
+	w.entries, row.Digest, err = sample.AppendSample(w.entries, key, members)
 	if err != nil {
 		return err
 	}
@@ -36,7 +37,7 @@ func (w *packWriter) add(ctx context.Context, rows []loop.SampleRow, key string,
 	row.Address = loop.Address{Offset: int64(offset), Length: int64(len(w.entries) - offset)}
 	w.pending = append(w.pending, len(rows)-1)
 
-	if len(w.entries) < packBytes && len(w.pending) < loop.MaxUnit {
+	if len(w.entries) < packBytes && len(w.pending) < sample.MaxUnit {
 		return nil
 	}
 	return w.flush(ctx, rows)

@@ -16,6 +16,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -59,7 +60,7 @@ func (c *routes) noteTraining(ctx context.Context, in *versionRequest[api.Traini
 	command := state.NoteTraining{Line: in.Line, Version: in.Version, PlannedSeeds: in.Body.PlannedSeeds}
 	for i, set := range in.Body.Overlapping {
 		name := humanize.Unversioned(set) // the versions of a set share their examples
-		if name != loop.NoEvalSet && !loop.ValidName(name) {
+		if name != loop.NoEvalSet && !sample.ValidName(name) {
 			return out, invalid.NotAName(invalid.Index("overlapping", i), set)
 		}
 		command.Overlapping = append(command.Overlapping, name)

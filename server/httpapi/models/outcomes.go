@@ -104,17 +104,17 @@ func factorSummary(f loop.Factor) string {
 	level := api.LevelColumn(&f)
 	below := "false"
 	above := "false"
-	if f.Kind == loop.Numeric {
+	if f.Kind == spaces.Numeric {
 		valueWithoutLevel := level + " IS NULL AND " + api.SQLName(f.Name)
 		low, high := spaces.Extent(&f)
 		below = fmt.Sprintf("%s < %v", valueWithoutLevel, low)
 		above = fmt.Sprintf("%s > %v", valueWithoutLevel, high)
 	}
-	return queries.Text("factorSummary", f.Name, level, loop.AbsentName, below, above)
+	return queries.Text("factorSummary", f.Name, level, spaces.AbsentName, below, above)
 }
 
 // metricSummary returns the SQL expression that summarises a metric.
-func metricSummary(m loop.Metric) string {
+func metricSummary(m spaces.Metric) string {
 	column := api.SQLName(m.Name)
 	return queries.Text("metricSummary", m.Name, m.Unit, column, api.Fails(&m, column))
 }

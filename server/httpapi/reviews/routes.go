@@ -16,6 +16,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -259,7 +260,7 @@ func (c *routes) readFile(ctx context.Context, in *filesRequest) (body []byte, m
 	}
 	entries, members, err := c.readSample(ctx, row)
 	if err != nil || in.Member == "" {
-		return loop.AppendEnd(entries), tarType, err
+		return sample.AppendEnd(entries), tarType, err
 	}
 
 	member, ok := lists.First(members, func(m loop.Member) bool { return m.Ext == in.Member })

@@ -7,7 +7,7 @@ import (
 
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/loop"
+	"hone/loop/space"
 )
 
 // setAuthor overwrites the authors that a request states with the name of its token (C33): the field Author of the
@@ -33,7 +33,7 @@ func setAuthor(input reflect.Value, name string) {
 			value.SetString(name)
 		case field.Name == "Body" || field.Anonymous:
 			setAuthor(value, name)
-		case field.Type == reflect.TypeFor[[]loop.Override]():
+		case field.Type == reflect.TypeFor[[]space.Override]():
 			for i := range value.Len() {
 				setAuthor(value.Index(i), name)
 			}

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // ReadEntries reads a sample's tar entries from its pack, without verifying them. If the pack is missing or damaged,
@@ -42,7 +43,7 @@ func ReadSample(
 	if err != nil {
 		return nil, nil, err
 	}
-	_, members, actual, err := loop.ReadSample(entries, loop.MaxSampleBytes)
+	_, members, actual, err := sample.ReadSample(entries, sample.MaxSampleBytes)
 	if err != nil || actual != digest {
 		return nil, nil, packProblem(objects, at, "damaged")
 	}

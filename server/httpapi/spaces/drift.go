@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/drifting"
+	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -224,7 +225,7 @@ func testedPairs(space *loop.Space) (pairs [][2]int) {
 		for first := range second {
 			height := len(space.Factors[first].Levels)
 			width := len(space.Factors[second].Levels)
-			if max(height, width) <= loop.PairedLevels && levelPairs+height*width <= maxPairs {
+			if max(height, width) <= loopspace.PairedLevels && levelPairs+height*width <= maxPairs {
 				levelPairs += height * width
 				pairs = append(pairs, [2]int{first, second})
 			}

@@ -10,6 +10,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/monitoring"
+	"hone/loop/space"
 	"hone/report/describe"
 	"hone/server/httpapi/route"
 )
@@ -71,7 +72,7 @@ func (c *routes) readObservations(ctx context.Context, d *deployment) (*monitori
 func (c *routes) readOutcomeValues(ctx context.Context, d *deployment, to *monitoring.DriftingSpace) error {
 	// A factor or a metric of that name would have taken the column's.
 	const column = "new_values"
-	isRenamed := d.Space.Factor(column) >= 0 || slices.ContainsFunc(d.Space.Metrics(), func(m loop.Metric) bool {
+	isRenamed := d.Space.Factor(column) >= 0 || slices.ContainsFunc(d.Space.Metrics(), func(m space.Metric) bool {
 		return m.Name == column
 	})
 	if !d.hasOutcomes || isRenamed {

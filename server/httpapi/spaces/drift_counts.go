@@ -82,7 +82,7 @@ func (q *driftQueries) countValues(ctx context.Context, selected selection, fact
 		factor := q.space.Factor(row.Factor)
 		for i, number := range row.Days {
 			day := out.days[number]
-			day.Values = append(day.Values, loop.Sighting{Factor: factor, Value: row.Value, Things: row.Things[i]})
+			day.Values = append(day.Values, spaces.Sighting{Factor: factor, Value: row.Value, Things: row.Things[i]})
 			out.days[number] = day
 		}
 	}
@@ -95,7 +95,7 @@ func beyondEdges(space *loop.Space) string {
 	// The first case keeps the expression valid if the space has no numeric factor.
 	cases := "CASE WHEN false THEN ''"
 	for i := range space.Factors {
-		if f := &space.Factors[i]; f.Kind == loop.Numeric && f.Scale != loop.Circular {
+		if f := &space.Factors[i]; f.Kind == spaces.Numeric && f.Scale != spaces.Circular {
 			whenNumber := " WHEN factor = " + api.SQLText(f.Name) + " AND TRY_CAST(value AS DOUBLE)"
 			below := api.SQLText(f.Beyond(-math.MaxFloat64))
 			above := api.SQLText(f.Beyond(math.MaxFloat64))
@@ -136,7 +136,7 @@ func (q *driftQueries) countPairs(ctx context.Context, observations string, pair
 
 		for i, number := range row.Days {
 			day := out.days[number]
-			day.Pairs = append(day.Pairs, loop.PairSighting{
+			day.Pairs = append(day.Pairs, spaces.PairSighting{
 				Factors: [2]int{row.FirstFactor, row.SecondFactor},
 				Levels:  [2]int{first, second},
 				Things:  row.Things[i],
@@ -164,7 +164,7 @@ func (q *driftQueries) countSlices(ctx context.Context, observations string, sli
 	for _, row := range rows {
 		if seen := row.presence(); seen.Of > 0 { // some observations have all of the slice's factors
 			day := out.days[row.Day]
-			day.Slices = append(day.Slices, loop.SliceSighting{Slice: slices[row.Slice], Seen: seen})
+			day.Slices = append(day.Slices, spaces.SliceSighting{Slice: slices[row.Slice], Seen: seen})
 			out.days[row.Day] = day
 		}
 	}

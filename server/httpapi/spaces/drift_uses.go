@@ -9,6 +9,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -41,7 +42,7 @@ func (c *routes) addLevelUses(ctx context.Context, schema string, atLeast uint64
 }
 
 // Share returns the share of the counted rows that are in a slice, or nil if no rows were counted.
-func Share(presence loop.Presence) *float64 {
+func Share(presence loopspace.Presence) *float64 {
 	if presence.Of > 0 {
 		return new(presence.Share())
 	}
@@ -118,7 +119,7 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 			}
 		}
 
-		sampler, err := loop.NewSampler(past.space, past.round)
+		sampler, err := loopspace.NewSampler(past.space, past.round)
 		if err != nil {
 			continue
 		}
@@ -150,7 +151,7 @@ func (c *routes) addJointUses(ctx context.Context, space *loop.Space, atLeast ui
 	var targets []*api.Uses // where in out the uses of each wanted slice go
 
 	// out.Pairs has only the pairs that drifted.
-	for i, pair := range lists.Filter(d.Pairs, func(p loop.PairDrift) bool { return p.Drifted }) {
+	for i, pair := range lists.Filter(d.Pairs, func(p loopspace.PairDrift) bool { return p.Drifted }) {
 		for l := range out.Pairs[i].Levels {
 			cell := pair.Cells[l]
 			wanted = append(wanted, loop.Slice{

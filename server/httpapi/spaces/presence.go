@@ -9,11 +9,12 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
 // A slice's presence is its weighted count among some rows, with the total that the count is a share of. Rows may lack
-// the levels of some factors, so the total is not simply the weight of all rows: see [loop.PresenceAmong].
+// the levels of some factors, so the total is not simply the weight of all rows: see [hone/loop/space.PresenceAmong].
 
 // sliceCounts is a row of the query presences. countsOf defines the conditions that it counts.
 type sliceCounts struct {
@@ -24,7 +25,7 @@ type sliceCounts struct {
 // weight.
 func Presences(
 	ctx context.Context, view route.Queries, space *loop.Space, slices []loop.Slice, rows, weight string, atLeast uint64,
-) ([]loop.Presence, error) {
+) ([]loopspace.Presence, error) {
 	if len(slices) == 0 {
 		return nil, nil
 	}
@@ -35,8 +36,8 @@ func Presences(
 	return lists.Map(counts, sliceCounts.presence), err
 }
 
-func (c sliceCounts) presence() loop.Presence {
-	return loop.PresenceAmong(c.InSlice, c.Recorded, c.Expected-c.Recorded, c.Known-c.Recorded)
+func (c sliceCounts) presence() loopspace.Presence {
+	return loopspace.PresenceAmong(c.InSlice, c.Recorded, c.Expected-c.Recorded, c.Known-c.Recorded)
 }
 
 // countsOf returns the SQL expression for the [sliceCounts] of a slice.
@@ -55,11 +56,11 @@ func countsOf(space *loop.Space, slice loop.Slice, weight string) string {
 			continue
 		}
 
-		present = append(present, column+" <> "+api.SQLText(loop.AbsentName))
+		present = append(present, column+" <> "+api.SQLText(loopspace.AbsentName))
 
 		// If the factor's own level is unknown, it counts as present when its parent's level is known.
 		expected = append(expected, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)",
-			column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
+			column, api.SQLText(loopspace.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
 	}
 
 	return queries.Text("sliceCounts", weight, api.InSlice(space, slice),

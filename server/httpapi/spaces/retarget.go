@@ -12,6 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/report/describe"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -91,7 +92,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	for i := range unfittedPairs {
 		out.Unfitted += unfitted(space, &unfittedPairs[i]) + "\n"
 	}
-	out.Waits = space.Approve == loop.ApproveRequired && !in.Body.Approve
+	out.Waits = space.Approve == loopspace.ApproveRequired && !in.Body.Approve
 	if out.Waits {
 		return out, nil
 	}
@@ -116,7 +117,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 }
 
 // unfitted explains that the target cannot represent the dependence of a factor pair.
-func unfitted(s *loop.Space, pair *loop.PairDrift) string {
+func unfitted(s *loop.Space, pair *loopspace.PairDrift) string {
 	parent := s.Factors[pair.Factors[0]].Name
 	child := s.Factors[pair.Factors[1]].Name
 	return fmt.Sprintf(
