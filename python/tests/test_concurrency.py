@@ -16,7 +16,7 @@ import pytest
 
 import hone
 from hone._programs.ratelimit import requested_delay
-from test_program import DESCRIBE, Program, Start, start  # noqa: F401
+from test_program import DESCRIBE, Program, Start, member, start  # noqa: F401
 
 # ruff: noqa: F811
 
@@ -26,12 +26,6 @@ QUICK = """
     ratelimit.FIRST_DELAY = ratelimit.LONGEST_DELAY = ratelimit.REPORT_EVERY = 0.01
     ratelimit.REPORT_AFTER = 0
 """
-
-
-@pytest.fixture(autouse=True)
-def _a_current_worker(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("HONE_EXTENSIONS", "concurrency,usage,waiting")
-    monkeypatch.setenv("HONE_SAMPLE_ERRORS", "1")
 
 
 def request(name: str, directory: Path, *indices: int, kind: str = "unit") -> dict[str, Any]:
@@ -66,8 +60,9 @@ def test_a_slow_sample_delays_no_other(start: Start, tmp_path: Path) -> None:
     quick = until_done(program)
     assert ({answer["id"] for answer in quick}, len(quick)) == ({"quick"}, 21)
     program.ask(request("last", tmp_path, 99))
-    assert {until_done(program)[-1]["id"] for _ in range(2)} == {"slow", "last"}
-    assert json.loads((tmp_path / "0.a.json").read_text()) == 4
+    later = until_done(program) + until_done(program)
+    assert {answer["id"] for answer in later if answer["type"] == "done"} == {"slow", "last"}
+    assert [json.loads(member(answer, "a.json")) for answer in later if answer.get("index") == 0] == [4]
     assert program.end()[:2] == (0, b"")
 
 
@@ -82,23 +77,6 @@ def test_blocking_calls_get_a_thread_each(start: Start, tmp_path: Path, make: st
     """)
     program.ask(request("u", tmp_path, *range(64)))
     assert sum("files" in answer for answer in until_done(program)) == 64
-
-
-def test_an_older_worker_gets_one_sample_at_a_time(
-    start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delenv("HONE_EXTENSIONS")
-    program = start("""
-        @hone.generator(version="1", outputs=["a.json"], concurrency=4)
-        async def make(draft):
-            draft.report_usage(calls=1)
-            return {"a.json": 1}
-        hone.serve(make)
-    """)
-    program.ask(DESCRIBE)
-    assert "concurrency" not in program.answer()
-    program.ask(request("u", tmp_path, 0))
-    assert [list(answer) for answer in until_done(program)] == [["type", "index", "files"], ["type", "samples"]]
 
 
 LIMITED = f"""{QUICK}
@@ -128,7 +106,8 @@ def test_a_rate_limit_costs_no_attempt(start: Start, tmp_path: Path, how: str) -
     answers = until_done(program)
     assert answers[-1]["type"] == "done"
     assert [answer["index"] for answer in answers if "error" in answer] == [2]
-    assert (tmp_path / "1.a.json").read_text() == (tmp_path / "0.a.json").read_text()  # a retry draws the same numbers
+    first, second = (member(answer, "a.json") for answer in answers if "files" in answer)
+    assert first == second  # a retry draws the same numbers
     waiting = [answer for answer in answers if answer["type"] == "waiting"]
     assert waiting[0]["id"] == "u"
     assert "429" in waiting[0]["reason"]

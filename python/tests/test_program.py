@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import os
 import random
@@ -19,6 +20,11 @@ import hone
 SOURCE = str(Path(hone.__file__).parents[1])
 
 DESCRIBE = {"type": "describe", "protocol": 1}
+
+
+def member(answer: dict[str, Any], name: str) -> bytes:
+    """The bytes of a sample's small file, which the program has sent inline."""
+    return base64.b64decode(answer["files"][name].removeprefix("data:;base64,"), validate=True)
 
 
 class Program:
@@ -43,9 +49,11 @@ class Program:
         self.process.stdin.flush()
 
     def answer(self) -> dict[str, Any]:
+        """The next message, without what depends on timing: requests for more samples, and a unit's duration."""
         assert self.process.stdout
         answer: dict[str, Any] = json.loads(self.process.stdout.readline())
-        return answer
+        answer.pop("millis", None)
+        return self.answer() if answer["type"] == "more" else answer
 
     def end(self) -> tuple[int, bytes, str]:
         """Ends its input; its exit status, what else it answered, and what it logged."""
@@ -112,11 +120,10 @@ def test_generator(start: Start, unit: dict[str, Any]) -> None:
         "outputs": ["image.bin", "label.json", "note.txt"], "deterministic": True,
     }  # fmt: skip
     program.ask(unit)
-    directory = Path(unit["dir"])
     for asked in unit["samples"]:
         answer = program.answer()
         assert (answer["type"], answer["index"]) == ("sample", asked["index"])
-        contents = {name: (directory / path).read_bytes() for name, path in answer["files"].items()}
+        contents = {name: member(answer, name) for name in answer["files"]}
         assert sorted(contents) == ["image.bin", "label.json", "note.txt"]
         seed = int(asked["seed"])
         assert contents["image.bin"] == random.Random(seed).randbytes(4) + seed.to_bytes(8, "big")
@@ -161,12 +168,12 @@ def test_an_engine_gets_many_drafts_at_once(start: Start, unit: dict[str, Any]) 
     made = []
     for _ in range(count):
         answer = program.answer()
-        made.append(json.loads((Path(unit["dir"]) / answer["files"]["a.json"]).read_text()))
+        made.append(json.loads(member(answer, "a.json")))
     assert made == [[asked["index"], min(2, count - i + i % 2)] for i, asked in enumerate(unit["samples"])]
     assert program.answer() == {"type": "done", "samples": count}
 
 
-def test_a_program_tells_what_it_needs_to_workers_that_know(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_program_tells_what_it_needs(start: Start) -> None:
     text = """
         @hone.generator(version="1", outputs=["a.json"], batch=32, memory=9000,
                         settings={"fidelity": ["draft", "final"], "steps": "20"})
@@ -175,13 +182,9 @@ def test_a_program_tells_what_it_needs_to_workers_that_know(start: Start, monkey
     """
     described = {"type": "description", "protocol": 1, "version": "1", "outputs": ["a.json"]}
     settings = {"fidelity": ["draft", "final"], "steps": []}
-    for slot, needs in ((None, {}), ("0", {"batch": 32, "memory": 9000, "settings": settings})):
-        monkeypatch.delenv("HONE_SLOT", raising=False)
-        if slot:
-            monkeypatch.setenv("HONE_SLOT", slot)
-        program = start(text)
-        program.ask(DESCRIBE)
-        assert program.answer() == {**described, **needs}
+    program = start(text)
+    program.ask(DESCRIBE)
+    assert program.answer() == {**described, "batch": 32, "memory": 9000, "settings": settings}
 
 
 def test_settings_are_the_campaigns_and_else_the_defaults(start: Start, unit: dict[str, Any]) -> None:
@@ -197,7 +200,7 @@ def test_settings_are_the_campaigns_and_else_the_defaults(start: Start, unit: di
     ):
         program.ask({**unit, **given, "samples": unit["samples"][:1]})
         answer = program.answer()
-        assert json.loads((Path(unit["dir"]) / answer["files"]["a.json"]).read_bytes()) == made
+        assert json.loads(member(answer, "a.json")) == made
         assert program.answer()["type"] == "done"
 
 
@@ -240,7 +243,7 @@ def test_pictures_are_compressed_while_the_next_is_made(start: Start, unit: dict
     program.ask(unit)
     for at, _ in enumerate(unit["samples"]):
         answer = program.answer()
-        assert (Path(unit["dir"]) / answer["files"]["image.png"]).read_bytes() == b"picture %d" % at
+        assert member(answer, "image.png") == b"picture %d" % at
     assert program.answer()["type"] == "done"
 
 
@@ -256,21 +259,21 @@ def test_a_picture_is_bytes(start: Start, unit: dict[str, Any], value: str) -> N
 @pytest.mark.parametrize(
     ("line", "says"),
     [
-        ("raise ValueError('no lamp')", "sample 100: ValueError: no lamp (program.py, line 5)"),
-        ("int('x')", "sample 100: ValueError: invalid literal for int() with base 10: 'x' (program.py, line 5)"),
-        ("raise KeyError", "sample 100: KeyError"),
-        ("draft.scenario['glove']", "sample 100: KeyError: \"glove is not one of light, distance; .get('glove')"),
-        ("return None", "sample 100: TypeError: the generator returned None; return a dict of ['a.json']"),
-        ("return {}", "sample 100: ValueError: the sample has no a.json, which is one of outputs=['a.json']"),
-        ("return {'a.json': 1, 'b': 2}", "sample 100: ValueError: the sample has 'b', which is not one of"),
-        ("return {'a.json': {1}}", "sample 100: TypeError: a.json is a set, which is neither bytes nor text nor JSON"),
-        ("return {'a.json': float('nan')}", "sample 100: ValueError: a.json has a number that JSON cannot represent"),
-        ("return {'a.json': chr(0xd800)}", "sample 100: UnicodeEncodeError"),
+        ("raise ValueError('no lamp')", "ValueError: no lamp (program.py, line 5)"),
+        ("int('x')", "ValueError: invalid literal for int() with base 10: 'x' (program.py, line 5)"),
+        ("raise KeyError", "KeyError"),
+        ("draft.scenario['glove']", "KeyError: \"glove is not one of light, distance; .get('glove')"),
+        ("return None", "TypeError: the generator returned None; return a dict of ['a.json']"),
+        ("return {}", "ValueError: the sample has no a.json, which is one of outputs=['a.json']"),
+        ("return {'a.json': 1, 'b': 2}", "ValueError: the sample has 'b', which is not one of"),
+        ("return {'a.json': {1}}", "TypeError: a.json is a set, which is neither bytes nor text nor JSON"),
+        ("return {'a.json': float('nan')}", "ValueError: a.json has a number that JSON cannot represent"),
+        ("return {'a.json': chr(0xd800)}", "UnicodeEncodeError"),
         ("raise SystemExit(3)", None),
         ("os._exit(3)", None),
     ],
 )
-def test_an_exception_fails_the_unit(start: Start, unit: dict[str, Any], line: str, says: str | None) -> None:
+def test_an_exception_fails_its_sample(start: Start, unit: dict[str, Any], line: str, says: str | None) -> None:
     program = start(failing(line))
     program.ask(DESCRIBE)
     assert "deterministic" not in program.answer()
@@ -279,11 +282,10 @@ def test_an_exception_fails_the_unit(start: Start, unit: dict[str, Any], line: s
         assert program.end()[:2] == (3, b"")
         return
     answer = program.answer()
-    assert answer["type"] == "failed"
+    assert (answer["type"], answer["index"]) == ("sample", 100)
     assert answer["error"].startswith(says)
-    program.ask({**unit, "samples": unit["samples"][1:]})
-    assert program.answer()["index"] == 101
-    assert program.answer() == {"type": "done", "samples": 1}
+    assert member(program.answer(), "a.json").strip() == b"1"
+    assert program.answer() == {"type": "done", "samples": 2}
     status, _, log = program.end()
     assert status == 0
     assert "Traceback" in log
@@ -304,7 +306,7 @@ def test_an_exception_fails_the_unit(start: Start, unit: dict[str, Any], line: s
     ],
 )
 def test_a_question_that_is_none_is_answered_failed(start: Start, question: Any, says: str) -> None:
-    program = start("hone.serve(hone.generator(version='1', outputs=['a'])(lambda draft: {'a': b''}))")
+    program = start("hone.serve(hone.generator(version='1', outputs=['a'])(lambda draft: {'a': bytes(5000)}))")
     program.ask(question)
     answer = program.answer()
     assert answer["type"] == "failed"
@@ -428,10 +430,7 @@ hone.serve(batched)
         ("1 / 0", "a batch of 3 samples"),
     ],
 )
-def test_a_gate_gets_batches(
-    start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, returns: str | None, error: str | None
-) -> None:
-    monkeypatch.setenv("HONE_SLOT", "0")
+def test_a_gate_gets_batches(start: Start, tmp_path: Path, returns: str | None, error: str | None) -> None:
     program = start(BATCHED)
     program.ask(DESCRIBE)
     assert program.answer()["batch"] == 8

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 import pytest
 
 import hone
+from hone._data.bundle import sample_digest
 from proxy import proxy
 from servers import Server
 
@@ -84,7 +85,7 @@ def test_a_failed_batch_can_be_read_again(server: Server) -> None:
 
 def test_only_about_one_batch_is_prefetched(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     received: list[object] = []
-    verify = hone.bundle.sample_digest
+    verify = sample_digest
     namespace = hone.dataset.__globals__  # the function hides its module
     monkeypatch.setitem(namespace, "sample_digest", lambda members: received.append(members) or verify(members))
 

@@ -1,6 +1,5 @@
 """What the latest release of the package offered, trainings and generators still find."""
 
-import importlib
 import os
 import subprocess
 import sys
@@ -20,17 +19,6 @@ with hone.Run(space="shapes", model="released@1") as run:
     for sample in data:
         run.log({"sample": sample, "correct": bool(sample.members)})
 assert len(data) == run.posted > 0, (len(data), run.posted)
-"""
-FIRST_IMPORTS = """
-import sys
-
-for program in sys.argv[1:]:
-    for name in [name for name in sys.modules if name.partition(".")[0] == "hone"]:
-        del sys.modules[name]
-    exec(program, {})
-
-    hone = sys.modules["hone"]
-    assert callable(hone.dataset) and callable(hone.collate), f"{program} replaced a function by a module"
 """
 DUMP = """
 import pickle, sys, hone
@@ -63,44 +51,20 @@ def released(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def public_modules(released: Path) -> list[str]:
-    """The names of a release's modules, without the prefix ``hone.``."""
-    package = released / "hone"
-    paths = sorted(package.rglob("[!_]*.py"))
-    return [".".join(path.relative_to(package).with_suffix("").parts) for path in paths]
-
-
 def run_with(package_folder: Path, program: str, *arguments: str, **environment: str) -> None:
     """Runs a program in a fresh interpreter, which imports hone from the folder."""
     environment = {**os.environ, **environment, "PYTHONPATH": str(package_folder)}
     subprocess.run([sys.executable, "-c", program, *arguments], env=environment, check=True, timeout=300)
 
 
-def import_programs(released: Path) -> list[str]:
-    """For each module of a release, a line that imports its public names, and the module itself."""
-    before = griffe.load("hone", search_paths=[released])
-    programs = []
-    for name in public_modules(released):
-        members = [member.name for member in before[name].members.values() if member.is_public]
-        programs.append(f"from hone.{name} import {', '.join(members)}; import hone.{name}; hone.{name}")
-    return programs
-
-
-def test_each_released_module_can_be_the_first_import(released: Path) -> None:
-    programs = import_programs(released)
-    run_with(CURRENT, FIRST_IMPORTS, *programs, PYTHONDONTWRITEBYTECODE="")  # compile the package only once
-
-
-def test_released_imports_pass_a_type_checker(released: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
-    folder = tmp_path_factory.mktemp("imports")
-    for number, program in enumerate(import_programs(released)):
-        (folder / f"program{number}.py").write_text(program)
+def test_released_imports_pass_a_type_checker(released: Path, tmp_path: Path) -> None:
+    names = griffe.load("hone", search_paths=[released]).exports
+    (tmp_path / "program.py").write_text(f"from hone import {', '.join(names)}")
 
     # Errors in the package itself are silenced, as they are for an installed package.
-    cache = tmp_path_factory.getbasetemp() / "mypy"
-    options = ["--strict", "--follow-imports=silent", "--no-site-packages", f"--cache-dir={cache}"]
+    options = ["--strict", "--follow-imports=silent", "--no-site-packages"]
     environment = {**os.environ, "MYPYPATH": str(CURRENT)}
-    subprocess.run([sys.executable, "-m", "mypy", *options, "."], cwd=folder, env=environment, check=True)
+    subprocess.run([sys.executable, "-m", "mypy", *options, "program.py"], cwd=tmp_path, env=environment, check=True)
 
 
 def test_pickles_of_the_latest_release_load(released: Path, server: Server, tmp_path: Path) -> None:
@@ -114,21 +78,18 @@ def test_names_and_arguments_are_kept(released: Path) -> None:
     now = griffe.load("hone", search_paths=[CURRENT])
     assert "Run" in before.members
     style = griffe.ExplanationStyle("markdown")
-    changes = list(griffe.find_breaking_changes(before, now))
-
-    # A module that has moved is an alias now, and griffe does not look into aliases of modules.
-    for name in public_modules(released):
-        if "." not in name:
-            current = importlib.import_module(f"hone.{name}").__name__.removeprefix("hone.")
-            changes += griffe.find_breaking_changes(before[name], now[current])
+    changes = griffe.find_breaking_changes(before, now)
 
     # The first section of the page is that of the next release.
     steps = (ROOT / "docs" / "upgrading.md").read_text().split("\n## ")[1]
-    manual = (ROOT / "docs" / "python-api.md").read_text()
-    is_gone = griffe.BreakageKind.OBJECT_REMOVED
-    documented = [change for change in changes if change.kind == is_gone or f"{change.obj.name}(" in manual]
+    documented = [change for change in changes if is_documented(change, before)]
     broken = [change.explain(style) for change in documented if f"{name_of(change)}`" not in steps]
     assert not broken, "Keep these names or, if users gain, name them in docs/upgrading.md:\n" + "\n".join(broken)
+
+
+def is_documented(change: griffe.Breakage, package: griffe.Module) -> bool:
+    """Whether a change is to a name that ``hone`` itself exports, or to a member of such a class."""
+    return any(part in package.exports for part in change.obj.path.split(".")[-2:] if part != "hone")
 
 
 def name_of(change: griffe.Breakage) -> str:

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 import hone
+from test_program import member
 
 ONE = """
 import asyncio, hone
@@ -30,15 +31,13 @@ LOOPS = set()
 """
 
 
-def run(tmp_path: Path, make: str, batch: int, bad: Any, *, known: bool = True) -> tuple[list[dict[str, Any]], int]:
+def run(tmp_path: Path, make: str, batch: int, bad: Any) -> tuple[list[dict[str, Any]], int]:
     """The answers to a unit of 20 samples, and how often one was tried."""
     script = tmp_path / "program.py"
     serve = f"hone.serve(hone.generator(version='1', outputs=['a.json'], batch={batch})(make))"
     script.write_text(f"{ONE}\nBAD = {bad!r}\n{textwrap.dedent(make)}\n{serve}")
     unit = {"type": "unit", "dir": str(tmp_path), "samples": [{"index": i, "seed": "1"} for i in range(20)]}
     environment = {**os.environ, "PYTHONPATH": str(Path(hone.__file__).parents[1])}
-    if known:
-        environment["HONE_SAMPLE_ERRORS"] = "1"
     done = subprocess.run(
         [sys.executable, script],
         input=json.dumps(unit),
@@ -48,7 +47,8 @@ def run(tmp_path: Path, make: str, batch: int, bad: Any, *, known: bool = True) 
         timeout=60,
         check=True,
     )
-    return [json.loads(line) for line in done.stdout.splitlines()], done.stderr.count("called")
+    messages = map(json.loads, done.stdout.splitlines())
+    return [message for message in messages if message["type"] != "more"], done.stderr.count("called")
 
 
 @pytest.mark.parametrize(
@@ -67,7 +67,7 @@ def test_only_the_sample_fails(tmp_path: Path, make: str, batch: int, calls: int
     answers, called = run(tmp_path, make, batch, [3])
     assert answers.pop()["type"] == "done"
     assert answers.pop(3) == {"type": "sample", "index": 3, "error": "ValueError: cut off (program.py, line 7)"}
-    made = [json.loads((tmp_path / answer["files"]["a.json"]).read_text()) for answer in answers]
+    made = [json.loads(member(answer, "a.json")) for answer in answers]
     assert (made, called) == ([i for i in range(20) if i != 3], calls)
 
 
@@ -91,24 +91,21 @@ def test_the_samples_of_a_batch_are_awaited_together(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("make", "batch", "bad", "known", "calls"),
+    ("make", "batch", "bad", "calls"),
     [
-        ("make = one", 0, [3], False, 4),  # an older worker
-        ("def make(ds): return [later(d) for d in ds]", 8, [3], False, 8),
-        ("make = one", 0, range(20), True, 8),  # nothing works
-        ("def make(ds): return [one(d) for d in ds]", 16, range(20), True, 1 + 8),
-        ("def make(ds): return [one(ds[0])]", 8, [], True, 1),  # no sample's fault
-        ("def make(ds): raise RuntimeError('CUDA out of memory')", 4, [], True, 0),
+        ("make = one", 0, range(20), 8),  # nothing works
+        ("def make(ds): return [one(d) for d in ds]", 16, range(20), 1 + 8),
+        ("def make(ds): return [one(ds[0])]", 8, [], 1),  # no sample's fault
+        ("def make(ds): raise RuntimeError('CUDA out of memory')", 4, [], 0),
     ],
 )
-def test_the_unit_fails(tmp_path: Path, make: str, batch: int, bad: Any, *, known: bool, calls: int) -> None:
-    answers, called = run(tmp_path, make, batch, bad, known=known)
+def test_the_unit_fails(tmp_path: Path, make: str, batch: int, bad: Any, calls: int) -> None:
+    answers, called = run(tmp_path, make, batch, bad)
     assert (answers.pop()["type"], called) == ("failed", calls)
-    assert any("error" in answer for answer in answers) == (calls >= 8 and known)
+    assert any("error" in answer for answer in answers) == (calls >= 8)
 
 
-@pytest.mark.parametrize("known", [True, False])
-def test_a_batch_that_does_not_fit_is_halved_for_good(tmp_path: Path, *, known: bool) -> None:
+def test_a_batch_that_does_not_fit_is_halved_for_good(tmp_path: Path) -> None:
     make = """
         import weakref
         class Tensor: pass
@@ -120,7 +117,7 @@ def test_a_batch_that_does_not_fit_is_halved_for_good(tmp_path: Path, *, known: 
             if len(ds) > 3 or len(tensors) > 1: raise RuntimeError("CUDA out of memory")
             return [{"a.json": d.index} for d in ds]
     """
-    answers, calls = run(tmp_path, make, 12, [], known=known)
+    answers, calls = run(tmp_path, make, 12, [])
     assert answers.pop()["type"] == "done"
     assert [answer["index"] for answer in answers if "files" in answer] == list(range(20))
     assert calls == 2 + 7  # the sizes 12 and 6, and then batches of 3

@@ -11,8 +11,6 @@ import multiprocessing
 import os
 import pickle
 import resource
-import subprocess
-import sys
 import tempfile
 import threading
 import tracemalloc
@@ -23,14 +21,13 @@ from functools import cache
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
-from zipfile import ZipFile
 
 import pytest
 
 import hone
 from hone._utils.spool import SMALL
 from proxy import proxy
-from servers import ROOT, Server
+from servers import Server
 
 
 @cache
@@ -70,7 +67,7 @@ class Canned(hone.Client):
 
 
 def scenario(data: hone.Dataset, at: int) -> Any:
-    return data._shown.by(data.rows[at], data.rows[at : at + 1].numbers()[0])["scenario"]
+    return data._shown.by(data.rows[at : at + 1].numbers()[0])["scenario"]
 
 
 def test_a_sample_takes_less_than_50_bytes_of_memory(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -170,16 +167,6 @@ def test_a_torn_download_of_scenarios_starts_again(server: Server) -> None:
         assert network.count == 5
         assert [s.scenario for s in samples] == expected
         assert network.count == 7
-
-
-def test_pickles_of_the_released_package_load(server: Server, tmp_path: Path) -> None:
-    with ZipFile(ROOT / "tests/released/testdata/python.zip") as archive:
-        archive.extractall(tmp_path)
-    job = "import hone, os, pickle; d = hone.dataset('made').shuffle(1)[:9]; os.write(1, pickle.dumps((d, [*d])))"
-    environment = {**os.environ, "PYTHONPATH": str(tmp_path), "HONE_SERVER": server.url}
-    data, samples = pickle.loads(subprocess.check_output([sys.executable, "-c", job], env=environment, timeout=120))
-    expected = [(s.row, s.scenario) for s in hone.dataset("made", server=server.url).shuffle(1)[:9]]
-    assert [(s.row, s.scenario) for s in data] == [(s.row, s.scenario) for s in samples] == expected
 
 
 def test_scores_keep_their_positions_across_chunks_and_posts(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:

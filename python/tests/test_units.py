@@ -6,8 +6,6 @@ from pathlib import Path
 from threading import Event
 from typing import Any
 
-import pytest
-
 from hone._programs.pipeline import Units, write
 from hone.program import Draft
 
@@ -15,11 +13,11 @@ from hone.program import Draft
 class Engine:
     """Takes up to four drafts at once, and fails at some."""
 
-    def __init__(self, directory: Path, *, eager: bool = True, fails: int | None = None) -> None:
+    def __init__(self, directory: Path, *, fails: int | None = None) -> None:
         self.directory, self.fails = directory, fails
         self.batches: list[list[int]] = []
         self.said: list[dict[str, Any]] = []
-        self.units = Units(self.make, self.make, 4, self.said.append, eager=eager)
+        self.units = Units(self.make, self.make, 4, self.said.append)
 
     def make(self, drafts: list[Draft]) -> list[dict[str, Any]]:
         self.batches.append([draft.index for draft in drafts])
@@ -71,37 +69,32 @@ def test_an_engine_does_not_wait_for_the_files_of_its_last_batch(tmp_path: Path)
         return [{"a.png": Picture()} for _ in drafts]
 
     said: list[dict[str, Any]] = []
-    units = Units(make, make, 4, said.append, eager=False)
+    units = Units(make, make, 4, said.append)
     for index in range(8):
         units.add(str(tmp_path), [Draft(index, seed=index)])
     while units:
         units.go_on()
     units.close()
-    assert [answer["type"] for answer in said] == ["sample", "done"] * 8
+    assert [answer["type"] for answer in said if answer["type"] != "more"] == ["sample", "done"] * 8
 
 
-def test_units_fail_each_for_itself(tmp_path: Path) -> None:
+def test_a_failure_in_a_batch_of_two_units_fails_only_its_sample(tmp_path: Path) -> None:
     engine = Engine(tmp_path, fails=1)
     engine.add(0, 1)
     engine.add(2, 3)
-    assert engine.end() == ["failed", 2, 3, "done"]
+    assert engine.end() == [0, 1, "done", 2, 3, "done"]
+    assert [said["index"] for said in engine.said if "error" in said] == [1]
 
 
-@pytest.mark.parametrize("eager", [True, False])
-def test_only_a_hone_that_knows_is_asked_for_more(tmp_path: Path, eager: bool) -> None:
-    engine = Engine(tmp_path, eager=eager)
+def test_a_unit_reports_its_duration(tmp_path: Path) -> None:
+    engine = Engine(tmp_path)
     engine.add(0)
     engine.end()
-    assert any(said["type"] == "more" for said in engine.said) == eager
-    assert ("millis" in engine.said[-1]) == eager
+    assert "millis" in engine.said[-1]
 
 
-@pytest.mark.parametrize(("extensions", "small"), [("inline", "data:;base64,aGk="), ("usage", "7.a.txt")])
-def test_small_members_are_sent_inline_if_the_worker_accepts_that(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, extensions: str, small: str
-) -> None:
-    monkeypatch.setenv("HONE_EXTENSIONS", extensions)
+def test_small_members_are_sent_inline(tmp_path: Path) -> None:
     members = {"a.txt": lambda: b"hi", "b.bin": lambda: bytes(5000)}
-    response = write(print, tmp_path, 7, members, partial=False)
-    assert response["files"] == {"a.txt": small, "b.bin": "7.b.bin"}
-    assert (tmp_path / "7.a.txt").exists() == (extensions != "inline")
+    response = write(print, tmp_path, 7, members)
+    assert response["files"] == {"a.txt": "data:;base64,aGk=", "b.bin": "7.b.bin"}
+    assert [file.name for file in tmp_path.iterdir()] == ["7.b.bin"]

@@ -68,38 +68,6 @@ from .dataset import Dataset, Sample, dataset
 from .errors import HoneError, Mistake, Unavailable
 from .program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
 
-# isort: split
-# The modules of earlier releases, under their old names. See _compat.
-# ruff: noqa: F401
-from . import _compat
-from ._campaigns import client
-from ._data import batches, bundle, manifest, provenance as training, sample, serialize as contents
-from ._detection import detection, target_comparison
-from ._http import nodes as servers, operations, query_result as answer, request as sending, retry as patience, tokens
-from ._outcomes import (
-    frame,
-    model_names as versions,
-    process_group as siblings,
-    rows,
-    run,
-    score_rows,
-    slices as findings,
-)
-from ._programs import (
-    asset,
-    awaitables as pending,
-    concurrency,
-    normalize as returns,
-    notices,
-    pipeline as units,
-    ratelimit,
-    requests as questions,
-)
-from ._scores import labelling, scores
-from ._utils import keys as known, prefetch as ahead, ranks, spool
-
-_compat.register_old_names(globals())
-
 __version__ = "0.8.0"
 
 __all__ = [

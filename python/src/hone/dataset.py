@@ -22,7 +22,7 @@ from urllib.parse import quote
 from weakref import WeakKeyDictionary
 
 from ._data.bundle import Torn, read_samples, sample_digest
-from ._data.manifest import CHUNK, Row, Rows, lines, read_manifest
+from ._data.manifest import CHUNK, Rows, lines, read_manifest
 from ._data.provenance import lessons
 from ._data.read_ahead import ReadAhead
 from ._data.sample import Sample, warn_if_unweighted
@@ -141,7 +141,7 @@ class Dataset:
             self.rows = self.rows.picked(row for row in range(samples) if row not in left_out)
 
         self._client = client
-        # The scenarios that the samples show. Pickles of released versions have this attribute's name.
+        # The scenarios that the samples show.
         self._shown = _ScenarioCache(
             client, f"{path}/{self.version}/rows", info["manifest_sha256"], imported=not self.campaign
         )
@@ -453,10 +453,8 @@ class _ScenarioCache:
             if number >= self._segments[-1][0]:
                 patiently(self._download, self._client.patience)
 
-    def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
-        """The description of one sample, given its manifest row and, if it is known, the row's number."""
-        if number is None:
-            number = self._row_numbers[row]
+    def by(self, number: int) -> dict[str, Any]:
+        """The description of one sample, given the number of its row in the manifest."""
         self.load(number)
 
         segment = bisect_right(self._segments, number, key=operator.itemgetter(0)) - 1
@@ -466,12 +464,6 @@ class _ScenarioCache:
 
         description: dict[str, Any] = json.loads(self.spool.read(start, end - start))
         return description
-
-    @functools.cached_property
-    def _row_numbers(self) -> dict[Row, int]:
-        """The number of each manifest row, for samples that an earlier release pickled without theirs."""
-        rows = _manifest(self._client, self._path.removesuffix("rows") + "manifest", self._digest)
-        return {row: number for number, row in enumerate(rows)}
 
     def _download(self) -> None:
         """Appends a segment with the rows that the spool lacks."""
@@ -540,7 +532,7 @@ def _open(client: Transport, path: str, info: dict[str, Any]) -> _Version:
     return opened
 
 
-def _manifest(client: Transport, path: str, digest: str, base: _Version | None = None) -> Rows:
+def _manifest(client: Transport, path: str, digest: str, base: _Version | None) -> Rows:
     """Downloads a manifest, or what it appends to ``base``, and verifies that. An interrupted download restarts."""
 
     def attempt() -> Rows:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import math
-import os
 import random
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
@@ -19,7 +18,7 @@ from ._programs.concurrency import Request
 from ._programs.normalize import checked, each
 from ._programs.notices import Send
 from ._programs.pipeline import Units, members_of, write
-from ._programs.protocol import PROTOCOL, Program, parse_request, serve_standard_streams  # noqa: F401 (it was public)
+from ._programs.protocol import Program, parse_request, serve_standard_streams
 from ._programs.ratelimit import Backoff, requested_delay
 from ._programs.requests import Questions
 from ._programs.writes import record_writes
@@ -36,7 +35,7 @@ __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Ver
 # A unit is the samples of one request, and Questions is the reader of request lines. blaming() wraps an exception of
 # the user's function in Blamed, which names the sample, and explained() turns an exception into a "failed" message.
 # The Waiter awaits what an async function returns, and passes other values on. requested_delay() is None unless a
-# result is a rate limit. Hone announces optional features in environment variables, such as HONE_SAMPLE_ERRORS.
+# result is a rate limit.
 
 MAX_CONCURRENCY = 4096
 
@@ -158,11 +157,7 @@ class Check:
     """If set, a sample above the threshold is accepted with this score set to 1, such as ``suspected_label``."""
 
 
-class _Program(Program):
-    """The base class of generators and gates, under the name that it has had in every release."""
-
-
-class Generator(_Program):
+class Generator(Program):
     """A function that makes samples; see :func:`generator`. It can still be called directly."""
 
     asked = "unit"
@@ -188,8 +183,6 @@ class Generator(_Program):
         self._defaults = {name: values if isinstance(values, str) else values[0] for name, values in settings.items()}
 
     def _description_response(self) -> dict[str, Any]:
-        if not _hone_supports_needs_and_prefetch():
-            return self.description
         optional = {"batch": self._batch, "memory": self._memory, "settings": self._choices}
         return {**self.description, **{name: value for name, value in optional.items() if value}}
 
@@ -197,16 +190,8 @@ class Generator(_Program):
         return self._fn(draft)
 
     def _handle_requests(self, requests: Questions, send: Send) -> None:
-        per_sample_errors = "HONE_SAMPLE_ERRORS" in os.environ
         # The pipeline is true while it has drafts to make, and go_on() makes the next batch of them.
-        pipeline = Units(
-            self._fn,
-            self._generate,
-            self._batch,
-            send,
-            eager=_hone_supports_needs_and_prefetch(),
-            partial=per_sample_errors,
-        )
+        pipeline = Units(self._fn, self._generate, self._batch, send)
         try:
             while True:
                 # Read requests until there is something to make, and then those that have already arrived.
@@ -236,11 +221,10 @@ class Generator(_Program):
 
     def _concurrent_request(self, request: dict[str, Any]) -> Request:
         directory = Path(request["dir"])
-        per_sample_errors = "HONE_SAMPLE_ERRORS" in os.environ
 
         def respond(draft: Draft, result: Any) -> dict[str, Any]:
             members = members_of(self._fn, draft.index, self._result_or_error(draft, result))
-            return write(self._fn, directory, draft.index, members, partial=per_sample_errors)
+            return write(self._fn, directory, draft.index, members)
 
         return Request(request["id"], self._drafts(request), respond, timed=True)
 
@@ -292,7 +276,7 @@ class Generator(_Program):
             return error
 
 
-class Gate(_Program):
+class Gate(Program):
     """A function that judges samples; see :func:`gate`. It can still be called directly."""
 
     asked = "judge"
@@ -311,7 +295,7 @@ class Gate(_Program):
         self._batch = batch
 
     def _description_response(self) -> dict[str, Any]:
-        if self._batch and _hone_supports_needs_and_prefetch():
+        if self._batch:
             return {**self.description, "batch": self._batch}
         return self.description
 
@@ -640,11 +624,6 @@ def serve(program: Generator | Gate) -> None:
     if not isinstance(program, (Generator, Gate)):
         raise TypeError(f"hone.serve takes a function decorated by @hone.generator or @hone.gate, not {kind(program)}")
     serve_standard_streams(program)
-
-
-def _hone_supports_needs_and_prefetch() -> bool:
-    """Whether Hone sets HONE_SLOT. Such versions also accept declared needs and pipelining; older ones do not."""
-    return "HONE_SLOT" in os.environ
 
 
 def _draft(sample: dict[str, Any], unit: dict[str, Any], settings: Mapping[str, str]) -> Draft:

@@ -372,7 +372,7 @@ class Client(Transport):
         False
         """
         line, _, version = model.partition("@")
-        models = self.get("/v1/models", {"model": model})["models"] or []  # an older server lists all
+        models = self.get("/v1/models", {"model": model})["models"] or []
         return any(m["model_line"] == line and m["version"] == version and m["sealed"] for m in models)
 
     def trained(self, model: str, on: TrainedOn, *, patience: float | None = None) -> list[str]:

@@ -8,7 +8,7 @@ from typing import Any
 from .._http.transport import Transport
 from ..errors import HoneError
 
-# The server says only in prose which model lines a campaign waits for. This also works with earlier releases.
+# The server says only in prose which model lines a campaign waits for.
 AWAITED_LINES = re.compile("a sealed version of model line (.*?), ")
 RESTART = "If the server was restored, restart the job from round"
 

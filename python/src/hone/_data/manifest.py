@@ -62,7 +62,7 @@ class Rows(Sequence[Row]):
         self._spool = Spool()
         self._splits: dict[str, int] = {}  # the number that stands for each split in a record
         # Row i is the record at position _order[i] of the spool, and row _numbers[_order[i]] of the manifest. Pickling
-        # a subset copies only its records. Pickles contain these attributes' names.
+        # a subset copies only its records.
         #
         #   rows.picked([7, 2])   _order = [7, 2]   _numbers = [0, 1, 2, ...]
         #   after pickling        _order = [0, 1]   _numbers = [7, 2]
@@ -133,15 +133,6 @@ class Rows(Sequence[Row]):
         if self._order != range(len(numbers)):
             numbers = array("I", map(numbers.__getitem__, self._order))
         return self.__dict__ | {"_spool": spool, "_order": range(len(self)), "_numbers": numbers}
-
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        self.__dict__.update(state)
-        if "_digest" in state:  # an earlier release pickled columns
-            state["_digest"] = (digest for (digest,) in struct.iter_unpack("32s", state["_digest"]))
-            columns = ("_round", "_component", "_index", "_attempt", "_digest", "_weight", "_split")
-            self._spool = Spool(b"".join(map(RECORD.pack, *(state[name] for name in columns))))
-            self._splits = {split: number for number, split in enumerate(state["_splits"])}
-            self.__dict__ = {name: value for name, value in vars(self).items() if name not in columns}
 
     def numbers(self) -> list[int]:
         """The number of each row in the manifest, from 0."""

@@ -14,8 +14,8 @@ class Shown(Protocol):
 
     imported: bool  # whether the samples were imported, and not generated
 
-    def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
-        """The description of one sample, given its manifest row and, if it is known, the row's number."""
+    def by(self, number: int) -> dict[str, Any]:
+        """The description of one sample, given the number of its row in the manifest."""
 
 
 def warn_if_unweighted(shown: Shown | None) -> None:
@@ -124,7 +124,7 @@ class Sample:
     def _description(self) -> dict[str, Any]:
         if self._shown is None:
             raise HoneError("this sample was not read from a server, so its scenario is unknown")
-        return self._shown.by(self.row, getattr(self, "_number", None))
+        return self._shown.by(self._number)
 
     def __repr__(self) -> str:
         return f"hone.Sample({self.key!r}, {sorted(self.members)})"

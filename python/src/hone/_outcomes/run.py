@@ -440,12 +440,7 @@ class Run(Posting):
             if len(shares) > 1:
                 ranks = Ranks(number, len(shares), str(os.getpid()))
 
-            body: dict[str, Any] = {"rows": share}
-            started = None
-            if rows is None and ranks.of > 1:
-                body.update(rank=ranks.number, ranks=ranks.of, job=ranks.job)
-                started = ranks.started
-            response = self._post_seal(body, started, patience)
+            response = self._post_seal(share, ranks if rows is None else None, patience)
 
         self._sealed = True
         if shares:
@@ -482,20 +477,17 @@ class Run(Posting):
         except HoneError as error:
             log.warning("could not record that %s was trained on %s: %s", self.model, ", ".join(data), error)
 
-    def _post_seal(self, body: dict[str, Any], started: float | None, patience: float) -> dict[str, Any]:
-        """Posts a row count. ``started`` is the process's start, by which the server tells ranks of other jobs."""
+    def _post_seal(self, rows: int, ranks: Ranks | None, patience: float) -> dict[str, Any]:
+        """Posts the row count of one of the ``ranks``, or without them the total."""
+        body: dict[str, Any] = {"rows": rows}
+        if ranks and ranks.of > 1:
+            body.update(rank=ranks.number, ranks=ranks.of, job=ranks.job)
+            if ranks.started:  # by the times, the server recognises the ranks of other jobs
+                body.update(started_ms=int(ranks.started * 1000), finished_ms=int(time.time() * 1000))
+
         line, _, version = self.model.partition("@")
         path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/seal"
-        times = {"started_ms": int(started * 1000), "finished_ms": int(time.time() * 1000)} if started else {}
-
-        try:
-            response: dict[str, Any] = self._client.post(path, body | times, patience=patience)
-        except HoneError as error:
-            rejects_times = any(mistake.field.endswith(tuple(times)) for mistake in error.mistakes)
-            if not rejects_times:
-                raise
-            response = self._client.post(path, body, patience=patience)  # older servers reject the time fields
-
+        response: dict[str, Any] = self._client.post(path, body, patience=patience)
         return response
 
     def _warn_about_seal(self, sealed: dict[str, Any]) -> None:

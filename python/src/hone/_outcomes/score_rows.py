@@ -47,18 +47,6 @@ def _scalar(score: object) -> object:
     return plain(score[0] if isinstance(score, list) and len(score) == 1 else score)
 
 
-def score_lines(samples: Scored, scores: Any) -> tuple[list[bytes], list[int], bool]:
-    """NDJSON lines of the finite scores, the positions of the others, and whether all scores are equal.
-
-    This function is kept for compatibility. A Run does not use it, because the result holds all lines in memory.
-    """
-    pairs = [pair for chunk in score_chunks(samples, scores) for pair in zip(*chunk)]
-    lines = [score_line(row, value) for row, value in pairs if value is not None]
-    missing = [index for index, (_, value) in enumerate(pairs) if value is None]
-    distinct = {value for _, value in pairs} - {None}
-    return lines, missing, len(lines) > 1 and len(distinct) == 1
-
-
 def score_line(row: Row | str, value: object) -> bytes:
     """The JSON object for one score."""
     if isinstance(value, bool):

@@ -171,9 +171,6 @@ def slices(
 
 def _finding(document: dict[str, Any]) -> Finding:
     """Converts one finding of the binary's JSON output. Only a regression has a baseline."""
-    if "sql" not in document:
-        raise HoneError("the hone binary is older than this package: install both from the same release")
-
     document["examples"] = [example["values"] for example in document["examples"]]
     if "baseline" in document:
         document["elsewhere"] = document["baseline"]["rate"]

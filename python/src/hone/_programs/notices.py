@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import operator
-import os
 import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -22,11 +21,6 @@ MAX_AMOUNT = 1 << 50
 _senders: list[Send] = []
 
 
-def supported(extension: str) -> bool:
-    """Whether the Hone that started this program accepts an optional part of the protocol."""
-    return extension in os.environ.get("HONE_EXTENSIONS", "").split(",")
-
-
 @contextmanager
 def sending(say: Send) -> Iterator[None]:
     """Sends notices with ``say``."""
@@ -42,7 +36,7 @@ def report_usage(request: str, amounts: Mapping[str, object]) -> None:
     validated = {name: _amount(name, amount) for name, amount in amounts.items()}
     if len(validated) > MAX_NAMES:
         raise ValueError(f"usage has {len(validated)} names; at most {MAX_NAMES} are allowed")
-    if not request or not validated or not supported("usage"):
+    if not request or not validated:
         return
 
     if not _senders:
@@ -52,7 +46,7 @@ def report_usage(request: str, amounts: Mapping[str, object]) -> None:
 
 def report_waiting(request: str, reason: str) -> None:
     """Tells Hone that a request is rate limited, which restarts its timeout."""
-    if request and _senders and supported("waiting"):
+    if request and _senders:
         reason = reason[:500].encode(errors="replace").decode()  # replaces unpaired surrogates
         _senders[-1]({"type": "waiting", "id": request, "reason": reason})
 

@@ -26,7 +26,7 @@ from typing import Any
 
 from .._data.serialize import writer
 from ..blame import Blamed, Misshapen, blaming, explained, explained_sample, is_declined
-from .notices import Send, supported
+from .notices import Send
 from .ratelimit import StillLimited
 
 WRITERS = min(8, os.cpu_count() or 1)
@@ -111,13 +111,11 @@ def members_of(fn: Callable[[Any], Any], index: int, sample: Mapping[str, Any] |
         return error
 
 
-def write(
-    fn: Callable[[Any], Any], directory: Path, index: int, members: Members | Exception, *, partial: bool
-) -> dict[str, Any]:
+def write(fn: Callable[[Any], Any], directory: Path, index: int, members: Members | Exception) -> dict[str, Any]:
     """Writes a sample's files, and returns the response with their names.
 
-    With ``partial``, a failed sample gives an error response; otherwise its error is raised. ``fn`` is the
-    user's function, and serves only to locate an error in the user's source.
+    A failed sample gives an error response. ``fn`` is the user's function, and serves only to locate an error in the
+    user's source.
     """
     try:
         if isinstance(members, Exception):
@@ -125,14 +123,12 @@ def write(
         with blaming(f"sample {index}", fn):
             contents = {name: content() for name, content in members.items()}
     except Exception as error:
-        if not partial:
-            raise
         return explained_sample(index, error)
 
     files = {name: f"{index}.{name}" for name in contents}
     with blaming(f"sample {index}", fn):  # a full disk is not the sample's fault: it fails the unit
         for name, content in contents.items():
-            if len(content) <= MAX_INLINE and supported("inline"):
+            if len(content) <= MAX_INLINE:
                 files[name] = "data:;base64," + b64encode(content).decode()
             else:
                 (directory / files[name]).write_bytes(content)
@@ -144,28 +140,17 @@ class Units:
     """Runs a function on the samples of units, while threads write the files and send the responses.
 
     ``make`` gets a list of up to ``batch`` drafts with equal settings, from several units if one does not fill it, and
-    returns a sample or an exception for each. Responses are sent in unit order. With ``eager``, more units are
-    requested before the current ones finish. Without ``partial``, a sample's error fails its unit. ``fn`` is
-    the user's function, by which errors are located, and ``say`` sends a message to the worker.
+    returns a sample or an exception for each. Responses are sent in unit order. More units are requested before the
+    current ones finish. ``fn`` is the user's function, by which errors are located, and ``say`` sends a message to the
+    worker.
     """
 
-    def __init__(
-        self,
-        fn: Callable[[Any], Any],
-        make: Callable[[list[Any]], list[Any]],
-        batch: int,
-        say: Send,
-        *,
-        eager: bool,
-        partial: bool = False,
-    ) -> None:
+    def __init__(self, fn: Callable[[Any], Any], make: Callable[[list[Any]], list[Any]], batch: int, say: Send) -> None:
         self._fn = fn
         self._make = make
         self._batch = max(1, batch)
         self._has_reported_memory = False
         self._send = say
-        self._prefetch = eager
-        self._per_sample_errors = partial
         self._units = deque[Unit]()
         self._requested = 0  # samples requested but not yet received
         self._latency = 0.0  # seconds per sample, measured on the last batch
@@ -210,8 +195,7 @@ class Units:
             self._finish_units()
             return
 
-        if self._prefetch:
-            self._request_more()
+        self._request_more()
         with self._written:  # backpressure: write one batch while making the next; more would only use memory
             self._written.wait_for(lambda: self._unwritten <= self._batch + 2 * WRITERS)
 
@@ -263,7 +247,7 @@ class Units:
         out of memory in a batch                          it is retried in halves, and later batches are as small
         out of memory for one sample of such a batch      its unit fails
         a misshapen result                                each unit is retried alone; a single one fails
-        any other error in a batch                        likewise, or each sample alone with ``partial``
+        any other error in a batch                        each sample is retried alone
         any other error for one sample                    it is that sample's result
         """
         try:
@@ -302,9 +286,6 @@ class Units:
             if isinstance(members, Exception):
                 if not unit.has_success and not is_declined(members):
                     unit.failures.append(members)
-                if not self._per_sample_errors:
-                    unit.fail(members)
-                    continue
             else:
                 unit.has_success = True
 
@@ -335,7 +316,7 @@ class Units:
         self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults], error: Exception
     ) -> None:
         """Isolates the cause of a batch's exception by retrying each sample, or else each unit, separately."""
-        if self._per_sample_errors and not isinstance(error, Misshapen):
+        if not isinstance(error, Misshapen):
             print(
                 f"{error}; trying each alone. Return a sample's exception in its place to avoid that", file=sys.stderr
             )
@@ -355,16 +336,13 @@ class Units:
 
     def _submit_writes(self, unit: Unit, samples: SampleResults) -> list[Future[dict[str, Any]]]:
         """Submits the samples to the writer pool. Runs in that pool, so that the function need not wait for it."""
-        submit = self._writers.submit
-        return [submit(write, self._fn, unit.directory, *sample, partial=self._per_sample_errors) for sample in samples]
+        return [self._writers.submit(write, self._fn, unit.directory, *sample) for sample in samples]
 
     def _finish_units(self) -> None:
         """Queues the final response of each finished unit."""
         while self._units and not self._units[0].unfinished:
             unit = self._units.popleft()
-            done: dict[str, Any] = {"type": "done", "samples": unit.samples}
-            if self._prefetch:
-                done["millis"] = round(1000 * unit.worked)
+            done = {"type": "done", "samples": unit.samples, "millis": round(1000 * unit.worked)}
             self._responses.put(_Response(unit, unit.error or done))
 
     def _send_responses(self) -> None:

@@ -36,7 +36,7 @@ class Program:
         functools.update_wrapper(cast("Callable[[Any], Any]", self), fn)
 
     def _description_response(self) -> dict[str, Any]:
-        """The response to ``describe``, adapted to the version of Hone that started the program."""
+        """The response to ``describe``, with what the function needs."""
         return self.description
 
     def _handle_requests(self, requests: Questions, send: Send) -> None:
@@ -47,11 +47,8 @@ class Program:
         """A work request, as a concurrent program handles it."""
         raise NotImplementedError
 
-    def _is_concurrent(self) -> bool:
-        return self._concurrency > 0 and notices.supported("concurrency")
-
     def _serve(self, requests: Questions, send: Send) -> None:
-        """Handles requests until the input ends: concurrently if the function and Hone allow it, else in order."""
+        """Handles requests until the input ends: concurrently if the function allows it, else in order."""
 
         def read(line: bytes) -> Request | None:
             """Returns a line's work request. Responds to any other line at once."""
@@ -68,7 +65,7 @@ class Program:
 
         try:
             with notices.sending(send):
-                if self._is_concurrent():
+                if self._concurrency:
                     Concurrent(self._fn, self._concurrency, send).run(requests, read)
                 else:
                     self._handle_requests(requests, send)
@@ -84,7 +81,7 @@ class Program:
             raise HoneError(f"protocol {request.get('protocol')} was requested; this package supports {PROTOCOL}")
 
         response = self._description_response()
-        if self._is_concurrent():
+        if self._concurrency:
             response = {**response, "concurrency": self._concurrency}
         send(response)
 

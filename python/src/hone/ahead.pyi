@@ -1,1 +1,0 @@
-from ._utils.prefetch import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._http.query_result import *  # noqa: F403

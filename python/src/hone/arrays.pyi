@@ -1,1 +1,0 @@
-from ._scores.arrays import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._programs.asset import *  # noqa: F403

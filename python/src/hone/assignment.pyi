@@ -1,1 +1,0 @@
-from ._detection.assignment import *  # noqa: F403

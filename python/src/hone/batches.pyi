@@ -1,1 +1,0 @@
-from ._data.batches import *  # noqa: F403

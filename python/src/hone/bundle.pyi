@@ -1,1 +1,0 @@
-from ._data.bundle import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._campaigns.client import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._programs.concurrency import *  # noqa: F403

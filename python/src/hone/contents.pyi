@@ -1,1 +1,0 @@
-from ._data.serialize import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._detection.detection import *  # noqa: F403

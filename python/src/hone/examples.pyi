@@ -1,1 +1,0 @@
-from ._scores.examples import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._outcomes.slices import *  # noqa: F403

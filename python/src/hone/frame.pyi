@@ -1,1 +1,0 @@
-from ._outcomes.frame import *  # noqa: F403

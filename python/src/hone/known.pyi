@@ -1,1 +1,0 @@
-from ._utils.keys import *  # noqa: F403

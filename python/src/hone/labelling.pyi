@@ -1,1 +1,0 @@
-from ._scores.labelling import *  # noqa: F403

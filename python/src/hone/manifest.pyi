@@ -1,1 +1,0 @@
-from ._data.manifest import *  # noqa: F403

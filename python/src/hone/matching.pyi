@@ -1,1 +1,0 @@
-from ._scores.matching import *  # noqa: F403

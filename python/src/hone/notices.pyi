@@ -1,1 +1,0 @@
-from ._programs.notices import *  # noqa: F403

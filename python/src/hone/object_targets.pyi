@@ -1,1 +1,0 @@
-from ._detection.object_targets import *  # noqa: F403

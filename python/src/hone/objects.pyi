@@ -1,1 +1,0 @@
-from ._detection.objects import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._http.operations import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._http.retry import *  # noqa: F403

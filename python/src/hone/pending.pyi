@@ -1,1 +1,0 @@
-from ._programs.awaitables import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._programs.requests import *  # noqa: F403

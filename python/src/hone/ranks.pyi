@@ -1,1 +1,0 @@
-from ._utils.ranks import *  # noqa: F403

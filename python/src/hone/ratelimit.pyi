@@ -1,1 +1,0 @@
-from ._programs.ratelimit import *  # noqa: F403

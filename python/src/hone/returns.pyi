@@ -1,1 +1,0 @@
-from ._programs.normalize import *  # noqa: F403

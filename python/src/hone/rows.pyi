@@ -1,1 +1,0 @@
-from ._outcomes.rows import *  # noqa: F403

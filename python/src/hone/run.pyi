@@ -1,1 +1,0 @@
-from ._outcomes.run import *  # noqa: F403

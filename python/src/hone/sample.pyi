@@ -1,1 +1,0 @@
-from ._data.sample import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._outcomes.score_rows import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._scores.scores import *  # noqa: F403

@@ -1,2 +1,0 @@
-from ._scores.examples import Examples as Examples
-from ._scores.scoring import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._scores.selection import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._http.request import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._http.nodes import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._outcomes.process_group import *  # noqa: F403

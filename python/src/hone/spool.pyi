@@ -1,1 +1,0 @@
-from ._utils.spool import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._detection.target_comparison import *  # noqa: F403

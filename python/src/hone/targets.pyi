@@ -1,1 +1,0 @@
-from ._scores.targets import *  # noqa: F403

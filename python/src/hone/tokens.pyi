@@ -1,1 +1,0 @@
-from ._http.tokens import *  # noqa: F403

@@ -1,1 +1,0 @@
-from ._data.provenance import *  # noqa: F403

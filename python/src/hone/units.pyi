@@ -1,1 +1,0 @@
-from ._programs.pipeline import *  # noqa: F403

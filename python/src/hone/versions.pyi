@@ -1,1 +1,0 @@
-from ._outcomes.model_names import *  # noqa: F403

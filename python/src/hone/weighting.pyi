@@ -1,1 +1,0 @@
-from ._scores.weighting import *  # noqa: F403
