@@ -162,7 +162,6 @@ def check_scripts(launch, new_trainer, scripts):
     def job():
         for name, (script, *_) in scripts.items():
             os.environ["HONE_RESULTS"] = name
-            os.environ.update(HONE_SLOT="0", HONE_TERMS="3" if "begun" in name else "4")
             trainer = new_trainer()
             hone.add_callback(trainer, {"acc": "m"}, eval_sets={"night": "held-out"} if "declared" in name else {})
             script(trainer)
@@ -208,7 +207,6 @@ def test_transformers_name_their_sets_and_the_kept_model(launch, kind):
         "validation first": (lambda t: (t.train(), t.predict(val), t.predict(test)), right, "next one counts"),
         "test first": (lambda t: (t.train(), t.predict(test), t.predict(val), t.predict(train)), right, ""),
         "resumed": (lambda t: (t.train(resume_from_checkpoint="out/checkpoint-2"), t.predict(test)), right, ""),
-        "begun": (lambda t: (t.train(), t.predict(test)), right | {"validation": 0.8}, "--fresh"),
         "training data": (lambda t: (t.evaluate(train), t.evaluate()), {"train": 0.9, "validation": 0.8}, ""),
         "test data": (lambda t: (t.evaluate(test), t.evaluate()), {"validation-of-4": 0.6, "validation": 0.8}, ""),
         "one set": (lambda t: (t.evaluate(), t.predict(val)), {"held-out": 0.8}, "'same_as', 'hone-validation.json'"),
@@ -281,7 +279,6 @@ def test_lightning_names_its_sets(launch):
         ),
         "streams": (lambda t: fit(t, val, stream(0.6), stream(0.3)), {"held-out": None}, "each of the tests"),
         "declared": (lambda t: fit(t, val, {"day": other, "night": test}), right | {"day": 0.3}, ""),
-        "begun": (lambda t: fit(t, val, {"val": val, "test": test}), {"held-out": 0.8}, "--fresh"),
         "best": (keep_best, {"validation": 0.7}, "ckpt_path"),
     }
     options = {"accelerator": "cpu", "logger": False, "enable_progress_bar": False, "enable_checkpointing": False}

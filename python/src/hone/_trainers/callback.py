@@ -15,8 +15,6 @@ from .hooks import install
 from .reporter import Reporter
 from .sets import History
 
-NAMED_SETS = 4  # the first version of an experiment's terms in which sets have the trainer's names
-
 
 def add_callback(
     trainer: Any,
@@ -76,7 +74,5 @@ def add_callback(
             check_version(line + "@1")
         destination = ModelLine(server, space, model, task, named(trained_on))
 
-    # Each release of hone run sets HONE_SLOT, but only later ones set HONE_TERMS.
-    has_earlier_terms = "HONE_SLOT" in os.environ and int(os.environ.get("HONE_TERMS") or 0) < NAMED_SETS
-    history = History(dict(eval_sets or {}), has_earlier_terms)
+    history = History(dict(eval_sets or {}))
     install(trainer, Reporter(destination, dict(metrics), list(map(str, classes)), history))

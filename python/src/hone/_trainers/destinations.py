@@ -184,7 +184,7 @@ class EndOfRun(Folder):
         test = history.renamed(HELD_OUT)
 
         # An experiment would take its verdict from any set that does not steer.
-        if os.environ.get("HONE_ARM") and not history.has_earlier_terms:
+        if os.environ.get("HONE_ARM"):
             sets.results.pop(TRAIN, None)
             if test in sets.notes and sets.notes[test].choices:
                 sets.results = _without_guess(sets.results, {test, *history.eval_sets.values()}, test in sets.results)

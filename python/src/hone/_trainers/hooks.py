@@ -73,9 +73,6 @@ class TransformersHooks(Hooks):
             evaluations = [(row, data) for row, data in self._log if _prefix_of(row) in self._sets]
             if evaluations[-1][0]["step"] == step:
                 return
-            if self._reporter.history.has_earlier_terms:
-                self._reporter.warn_of_validation(f"as when the experiment began, {KEPT_MODEL}: run again with --fresh")
-                return
 
             for row, data in evaluations:
                 if row["step"] == step:

@@ -66,8 +66,6 @@ class History:
     """What a training has evaluated."""
 
     eval_sets: dict[str, str]
-    has_earlier_terms: bool = False
-    """Set for an experiment that began when all sets were named by position and size, and the last model counted."""
     results: list[Result] = field(default_factory=list)
     known: dict[str, str] = field(default_factory=dict)
     """The names of the trainer's own sets, by their digests."""
@@ -133,14 +131,6 @@ class History:
         self._choose_test(sets)
         for role in ROLES:
             self._note_exchange(sets, role)
-
-        if self.has_earlier_terms:
-            present = sets.results
-            sets = Sets({self.renamed(result.numbered): result for result in in_order})
-            for name in map(self.renamed, ROLES):
-                if name in sets.results and sets.results[name] is not present.get(name):
-                    message = f"as when the experiment began, the order of the evaluations decides which one is {name}"
-                    sets.notes[name] = Note(f"{message}, and it may be the wrong one: run again with --fresh")
         return sets
 
     def _assign(self, sets: Sets, role: str, result: Result) -> None:
