@@ -4,13 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/aggregate"
 	"hone/loop/space"
 	"hone/runner/console"
+	"hone/runner/experiment"
 	"hone/runner/project"
 )
 
@@ -39,23 +38,18 @@ type SetResult struct {
 	Metrics map[string]float64 `json:"metrics"`
 }
 
-// setFigure is a row of the query set_figures.
-type setFigure struct {
-	EvalSet  string
-	Examples int64
-	Value    *float64
-}
+// tryTrainer trains on the check's campaign, summarises the model's outcomes, and warns if they could give no verdict.
+func (r *checkRun) tryTrainer(ctx context.Context) ([]SetResult, error) {
+	model, overlapping, err := experiment.TryTraining(ctx, r.ws, r.data)
+	if err != nil {
+		return nil, err
+	}
 
-// resultsOf summarises a model's outcomes, and warns if they could not give a verdict.
-func (r *checkRun) resultsOf(ctx context.Context, model api.Model, overlapping []string) ([]SetResult, error) {
-	metrics := lists.Map(r.Space.Metrics(), func(m space.Metric) string { return m.Name })
+	metrics := lists.Map(r.ws.Space.Metrics(), func(m space.Metric) string { return m.Name })
 	ownSets := []string{model.ModelLine, loop.EvaluationSet(model.ModelLine)}
 	bySet := map[string]SetResult{}
 	for _, metric := range append(metrics, space.CriterionCorrect, loop.MetricLoss) {
-		figures, err := queryRows[setFigure](ctx, r.client, r.Space.Name, model.Sequence, func(schema string) string {
-			return queries.Text("set_figures", schema, model.ModelLine, model.Version, metric, loop.NoEvalSet,
-				aggregate.WholeSet, aggregate.ClassPrefix)
-		})
+		figures, err := r.ws.SetFigures(ctx, r.ws.Space.Name, model, metric)
 		if err != nil {
 			return nil, err
 		}
@@ -66,7 +60,7 @@ func (r *checkRun) resultsOf(ctx context.Context, model api.Model, overlapping [
 				isOwn := slices.Contains(ownSets, humanize.Unversioned(set))
 				bySet[set] = SetResult{
 					EvalSet:  set,
-					HeldOut:  !isOwn && !r.LearnsFrom(set) && !slices.Contains(overlapping, set),
+					HeldOut:  !isOwn && !r.ws.LearnsFrom(set) && !slices.Contains(overlapping, set),
 					Examples: figure.Examples,
 					Metrics:  map[string]float64{},
 				}
@@ -84,7 +78,7 @@ func (r *checkRun) resultsOf(ctx context.Context, model api.Model, overlapping [
 
 func (r *checkRun) warnOfNoVerdict(results []SetResult) {
 	metric := space.CriterionCorrect
-	if task := space.VerdictTask(&r.Space); task != nil && task.Verdict.Metric != "" {
+	if task := space.VerdictTask(&r.ws.Space); task != nil && task.Verdict.Metric != "" {
 		metric = task.Verdict.Metric
 	}
 
@@ -93,6 +87,6 @@ func (r *checkRun) warnOfNoVerdict(results []SetResult) {
 		return hasMetric && result.HeldOut
 	}
 	if !slices.ContainsFunc(results, givesVerdict) {
-		r.Warnf("A verdict needs %q on a held-out set, and these results have no such set. See docs/verdicts.md.", metric)
+		r.ws.Warnf("A verdict needs %q on a held-out set, and these results have no such set. See docs/verdicts.md.", metric)
 	}
 }

@@ -12,43 +12,25 @@ import (
 	"hone/runner/generation/request"
 	"hone/runner/project"
 	"hone/runner/userdata/baseline"
+	"hone/runner/workspace"
 )
 
 // IsProject reports whether the working directory is meant as a project. Its documents may still be invalid.
 func IsProject() bool { return project.IsIn(".") }
 
-// openHosted opens a project whose server and worker another command uses.
-func openHosted(ctx context.Context, options Options) (*session, error) {
+// hostRequest reads a project whose server and worker another command uses.
+func hostRequest(ctx context.Context, options workspace.Options) (workspace.Request, error) {
 	options.Listen = embedded.AnyFreePort
-	s := newSession(options)
-	if err := s.connect(ctx); err != nil {
-		return nil, err
+	connection, err := options.Connect(ctx)
+	if err != nil {
+		return workspace.Request{}, err
 	}
-	return s, s.open()
-}
-
-// serve starts the project's server unless the session has one, and calls action.
-func (s *session) serve(ctx context.Context, action func(context.Context) error) error {
-	return s.supervise(ctx, func(ctx context.Context) error {
-		if s.client == nil {
-			stopServer, err := s.startServer(ctx, "" /* dir */, s.options.Listen)
-			if err != nil {
-				return err
-			}
-			defer stopServer()
-			embedded.PublishAddress(s.serverURL)
-			defer embedded.UnpublishAddress()
-		}
-
-		if err := s.useServer(ctx); err != nil {
-			return err
-		}
-		return action(ctx)
-	})
+	p, err := options.ReadProject()
+	return workspace.Request{Project: p, Options: options, Purpose: workspace.ForRequest, Connection: connection}, err
 }
 
 // hostRun lends a project's server and generator to hone make.
-type hostRun struct{ *session }
+type hostRun struct{ ws *workspace.Workspace }
 
 // Hosted is what hone make takes from a project or an experiment.
 type Hosted struct {
@@ -73,17 +55,17 @@ type Hosted struct {
 
 // Host runs another command's action with the server and the worker of a project. It creates no campaign, and
 // ignores the training job.
-func Host(ctx context.Context, options Options, action func(*Hosted) error) error {
-	s, err := openHosted(ctx, options)
+func Host(ctx context.Context, options workspace.Options, action func(*Hosted) error) error {
+	opening, err := hostRequest(ctx, options)
 	if err != nil {
 		return err
 	}
 
-	r := &hostRun{s}
-	return r.serve(ctx, func(ctx context.Context) error {
-		r.Notef("Using the project in this folder. Web UI: %s", r.serverURL)
+	return workspace.Open(ctx, opening, func(ctx context.Context, ws *workspace.Workspace) error {
+		r := &hostRun{ws}
+		ws.Notef("Using the project in this folder. Web UI: %s", ws.ServerURL)
 		stopWorker, err := r.startHostedWorker(ctx)
-		for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history
+		for errors.Is(err, workspace.ErrOutdated) { // each attempt rules out an entry of the history
 			stopWorker, err = r.startHostedWorker(ctx)
 		}
 		if err != nil {
@@ -91,21 +73,21 @@ func Host(ctx context.Context, options Options, action func(*Hosted) error) erro
 		}
 		defer stopWorker()
 
-		pinned := r.BaseCampaign.GeneratorVersion
-		version := r.campaigns.ProgramVersion
+		pinned := ws.BaseCampaign.GeneratorVersion
+		version := ws.Campaigns.ProgramVersion
 		if pinned != "" && version != "" && pinned != version {
 			return loop.Conflict("", "%s pins version %s of the generator, but the project's has version %s: "+
-				"change one of them", r.CampaignFile.Name, pinned, version)
+				"change one of them", ws.CampaignFile.Name, pinned, version)
 		}
 
-		generator := cmp.Or(r.campaigns.PinnedGenerator, r.BaseCampaign.Generator)
-		hosted := &Hosted{Campaign: &r.BaseCampaign, UnitSize: r.StatedUnitSize(), Generator: generator}
-		latest, _ := LatestExperiment(ctx, r.client)
-		if err := hosted.readNumbering(ctx, r.client, latest); err != nil {
+		generator := cmp.Or(ws.Campaigns.PinnedGenerator, ws.BaseCampaign.Generator)
+		hosted := &Hosted{Campaign: &ws.BaseCampaign, UnitSize: ws.StatedUnitSize(), Generator: generator}
+		latest, _ := LatestExperiment(ctx, ws.Client)
+		if err := hosted.readNumbering(ctx, ws.Client, latest); err != nil {
 			return err
 		}
 		if format := hosted.Numbering.Format; format == "" || format == "imagefolder" { // a request may omit classes
-			hosted.Numbering = r.validationNumbering()
+			hosted.Numbering = ws.ValidationNumbering()
 		}
 		return action(hosted)
 	})
@@ -114,15 +96,31 @@ func Host(ctx context.Context, options Options, action func(*Hosted) error) erro
 // startHostedWorker chooses an entry of the history, runs the setup, and starts the worker.
 func (r *hostRun) startHostedWorker(ctx context.Context) (stop func(), err error) {
 	// hone make neither reads nor records the key like.
-	if err := r.chooseEntry(ctx, "", true /* anyPhotographs */); err != nil {
+	if err := r.ws.ChooseEntry(ctx, "", true /* anyPhotographs */); err != nil {
 		return nil, err
 	}
-	if err := r.setUp(ctx); err != nil {
+	if err := r.ws.SetUpAndSubmit(ctx); err != nil {
 		return nil, err
 	}
-	r.entry.Declared, err = r.DeclaredInputs()
+	r.ws.Entry.Declared, err = r.ws.DeclaredInputs()
 	if err != nil {
 		return nil, err
 	}
-	return r.startWorker(ctx, workerOptions{isLent: true, openStore: r.openDigestStore, onEdit: r.outdateEntry})
+	return r.ws.StartWorker(ctx, workspace.WorkerOptions{IsLent: true, OpenStore: r.openDigestStore, OnEdit: r.ws.OutdateEntry})
+}
+
+// openDigestStore is openStore for hone make. That command keeps no copies of samples, but it continues its earlier
+// campaigns, so their samples need the same check.
+func (r *hostRun) openDigestStore(ctx context.Context, generator *embedded.Generator) error {
+	if err := r.ws.OpenCache(ctx, generator, true /* continues */); err != nil {
+		return err
+	}
+	if r.ws.Reuse.IsOutdated(ctx, r.ws.Entry.DigestStore, r.ws.HasRunSetup) {
+		r.ws.Entry.Outdated = true
+		return cmp.Or(r.ws.History.Save(), workspace.ErrOutdated)
+	}
+
+	err := r.ws.Reuse.ChooseDigests(r.ws.Entry.DigestStore)
+	r.ws.Entry.DigestStore = r.ws.Reuse.StoreID()
+	return cmp.Or(errors.Join(err, r.ws.History.Save()), generator.Failure)
 }

@@ -15,7 +15,7 @@ import (
 	"hone/api"
 	"hone/dataio/importing"
 	"hone/internal/lists"
-	"hone/runner/nightly"
+	"hone/runner/night/files"
 	"hone/verdicts/promotion"
 )
 
@@ -36,7 +36,7 @@ func TestANightTakesEachWholePhotographOnce(t *testing.T) {
 	var encoded bytes.Buffer
 	_ = png.Encode(&encoded, image.NewGray(image.Rect(0, 0, 8, 8)))
 	whole := encoded.String()
-	camera := nightly.Camera{Dir: t.TempDir(), StateFile: filepath.Join(t.TempDir(), "camera.json")}
+	camera := files.Camera{Dir: t.TempDir(), StateFile: filepath.Join(t.TempDir(), "camera.json")}
 	take := func(day, wantSaid string, want ...string) {
 		t.Helper()
 		intake, err := camera.Read(t.Context(), day)
@@ -65,7 +65,7 @@ func TestANightTakesEachWholePhotographOnce(t *testing.T) {
 }
 
 func TestTheLeastSurePhotographsComeFirst(t *testing.T) {
-	images := []nightly.Image{{File: "a.png"}, {File: "b.png"}, {File: "c.png"}}
+	images := []files.Image{{File: "a.png"}, {File: "b.png"}, {File: "c.png"}}
 	for name, c := range map[string]struct {
 		table      string
 		isDetector bool
@@ -81,9 +81,9 @@ func TestTheLeastSurePhotographsComeFirst(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		writeFiles(t, dir, map[string]string{name: c.table})
-		ranking := nightly.Ranking{Classes: []string{"cat", "dog", "fox"}, IsDetector: c.isDetector}
+		ranking := files.Ranking{Classes: []string{"cat", "dog", "fox"}, IsDetector: c.isDetector}
 		ordered, err := ranking.ByMargin(filepath.Join(dir, name), images)
-		got := strings.Join(lists.Map(ordered, func(i nightly.Image) string { return i.File[:1] }), "")
+		got := strings.Join(lists.Map(ordered, func(i files.Image) string { return i.File[:1] }), "")
 		if got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, c.want)
 		}
@@ -91,8 +91,8 @@ func TestTheLeastSurePhotographsComeFirst(t *testing.T) {
 }
 
 func TestPhotographsOfALostClassComeFirst(t *testing.T) {
-	images := []nightly.Image{{File: "a.png"}, {File: "b.png"}, {File: "c.png"}}
-	ranking := nightly.Ranking{Classes: []string{"cat", "dog"}, Urgent: []string{"dog", "1"}}
+	images := []files.Image{{File: "a.png"}, {File: "b.png"}, {File: "c.png"}}
+	ranking := files.Ranking{Classes: []string{"cat", "dog"}, Urgent: []string{"dog", "1"}}
 	for name, table := range map[string]string{
 		"names.csv":    "file,prediction,margin\na,cat,.1\nb,dog,.9\nc,dog,.5\n",
 		"columns.csv":  "file,cat,dog\na,.55,.45\nb,.1,.9\nc,.3,.7\n",
@@ -102,21 +102,21 @@ func TestPhotographsOfALostClassComeFirst(t *testing.T) {
 		dir := t.TempDir()
 		writeFiles(t, dir, map[string]string{name: table})
 		ordered, err := ranking.ByMargin(filepath.Join(dir, name), images)
-		if got := strings.Join(lists.Map(ordered, func(i nightly.Image) string { return i.File[:1] }), ""); got != "cba" {
+		if got := strings.Join(lists.Map(ordered, func(i files.Image) string { return i.File[:1] }), ""); got != "cba" {
 			t.Errorf("%s: %q, %v; want the dogs by their margins, and then the cat", name, got, err)
 		}
 	}
 }
 
 func TestProductionHasOnlyAWholeRecordedModelC51(t *testing.T) {
-	results := nightly.Results{Dir: filepath.Join(t.TempDir(), "hone-results", "m-nightly")}
+	results := files.Results{Dir: filepath.Join(t.TempDir(), "hone-results", "m-nightly")}
 	var entries []api.LoopEntry
 	train := func(number int) *api.Night {
 		day := fmt.Sprintf("2025-03-%02d", number)
 		writeFiles(t, results.OfNight(day), map[string]string{"saved/config": day, "epoch-9": day})
 		_ = os.Symlink("../epoch-9", filepath.Join(results.OfNight(day), "saved/weights"))
 		path, err := results.FindModel(day, "sav*/")
-		digest, digestErr := nightly.Digest(path)
+		digest, digestErr := files.Digest(path)
 		if err != nil || digestErr != nil {
 			t.Fatal(err, digestErr)
 		}

@@ -16,18 +16,22 @@ import (
 	"hone/runner/generation/request"
 	"hone/runner/project"
 	"hone/runner/project/history"
-	"hone/runner/training/checks"
+	"hone/runner/userdata"
 	"hone/runner/userdata/baseline"
+	"hone/runner/workspace"
 )
 
 // This file prepares hone make --from. It changes neither the experiment, the space nor the project's history.
 
 // productionRun repeats an experiment's generator at another size.
-type productionRun struct{ realData }
+type productionRun struct {
+	ws   *workspace.Workspace
+	data *userdata.Data
+}
 
 // Produce calls action with the best arm of an experiment, or with a campaign. In that experiment's project, it adds the
 // real examples and, if it can, a worker. Outside a project, options must have a client.
-func Produce(ctx context.Context, options Options, from string, action func(*Hosted) error) error {
+func Produce(ctx context.Context, options workspace.Options, from string, action func(*Hosted) error) error {
 	if !IsProject() {
 		hosted, err := hostOrigin(ctx, options.Client, from)
 		if err != nil {
@@ -36,17 +40,18 @@ func Produce(ctx context.Context, options Options, from string, action func(*Hos
 		return action(hosted)
 	}
 
-	s, err := openHosted(ctx, options)
+	opening, err := hostRequest(ctx, options)
 	if err != nil {
 		return err
 	}
-	r := &productionRun{realData{session: s, tests: checks.NewTests(s.Project, s.WarnOnce)}}
-	if err := r.joinLastingServer(ctx, from); err != nil {
+	opening.Connection, err = preferLastingServer(ctx, &opening, from)
+	if err != nil {
 		return err
 	}
 
-	return r.serve(ctx, func(ctx context.Context) error {
-		hosted, err := hostOrigin(ctx, r.client, from)
+	return workspace.Open(ctx, opening, func(ctx context.Context, ws *workspace.Workspace) error {
+		r := &productionRun{ws: ws, data: userdata.New(ws)}
+		hosted, err := hostOrigin(ctx, ws.Client, from)
 		if err != nil {
 			return err
 		}
@@ -59,32 +64,27 @@ func Produce(ctx context.Context, options Options, from string, action func(*Hos
 	})
 }
 
-// joinLastingServer uses the project's own server if another command keeps it up. --server may name that one too,
-// unless the experiment has used it as a shared server.
-func (r *productionRun) joinLastingServer(ctx context.Context, from string) error {
-	serverURL, isKept := embedded.LastingServer()
-	named := strings.Replace(r.remoteURL, "://localhost:", "://127.0.0.1:", 1)
-	if serverURL == "" || (named != "" && named != serverURL) {
-		return nil
+// preferLastingServer connects to the project's own server if another command keeps it up. --server may name that
+// server too, unless the experiment has used it as a shared server.
+func preferLastingServer(ctx context.Context, opening *workspace.Request, from string) (workspace.Connection, error) {
+	named := opening.Connection
+	if named.IsEmbedded() {
+		return workspace.ConnectToLasting()
+	}
+	lastingURL, _ := embedded.LastingServer()
+	if strings.Replace(named.SharedURL, "://localhost:", "://127.0.0.1:", 1) != lastingURL {
+		return named, nil
 	}
 
-	if named != "" {
-		origin, err := request.FindOrigin(ctx, r.client, from)
-		if err != nil {
-			return err
-		}
-		isOwn, err := history.New(r.Project, "").Borrow(cmp.Or(origin.Experiment.Experiment, origin.Campaign.Name))
-		if !isOwn || err != nil {
-			return err
-		}
+	origin, err := request.FindOrigin(ctx, named.Client, from)
+	if err != nil {
+		return named, err
 	}
-
-	client, err := embedded.Connect(serverURL)
-	r.client = client
-	r.serverURL = serverURL
-	r.remoteURL = ""
-	r.isGuest = isKept
-	return err
+	isOwn, err := history.New(opening.Project, "").Borrow(cmp.Or(origin.Experiment.Experiment, origin.Campaign.Name))
+	if !isOwn || err != nil {
+		return named, err
+	}
+	return workspace.ConnectToLasting()
 }
 
 // hostOrigin returns what the server knows of an experiment or a campaign.
@@ -108,7 +108,7 @@ func (h *Hosted) readNumbering(ctx context.Context, client *api.Client, experime
 	if experiment == "" {
 		return nil
 	}
-	terms, err := storedTerms(ctx, client, experiment)
+	terms, err := workspace.StoredTerms(ctx, client, experiment)
 	h.Numbering = export.Numbering{Format: terms.Format, Classes: terms.Classes}
 	return err
 }
@@ -116,47 +116,47 @@ func (h *Hosted) readNumbering(ctx context.Context, client *api.Client, experime
 // addProject adds what only the project has: its real examples, its validation data, and a worker.
 func (r *productionRun) addProject(ctx context.Context, hosted *Hosted) (stopWorker func(), err error) {
 	experiment := &hosted.Origin.Experiment
-	if err := r.identifyCluster(ctx); err != nil {
+	if err := r.ws.IdentifyCluster(ctx); err != nil {
 		return nil, err
 	}
 	name := cmp.Or(experiment.Experiment, hosted.Campaign.Name)
-	hasRun, err := r.history.Borrow(name)
-	isUnrelated := !hasRun && !r.isEmbedded() && hosted.Campaign.Space != r.BaseCampaign.Space
+	hasRun, err := r.ws.History.Borrow(name)
+	isUnrelated := !hasRun && !r.ws.IsEmbedded() && hosted.Campaign.Space != r.ws.BaseCampaign.Space
 	if err != nil || isUnrelated {
 		return func() {}, err
 	}
 
-	r.Terms = r.entry.Terms
+	r.ws.Terms = r.ws.Entry.Terms
 	if !hasRun {
-		r.entry.Suffix = project.DigestOfValues(r.sources.Digests())[:6]
-		r.entry.Name = name
+		r.ws.Entry.Suffix = project.DigestOfValues(r.ws.Sources.Digests())[:6]
+		r.ws.Entry.Name = name
 	}
 	if hosted.Numbering.Format == "" {
-		hosted.Numbering = r.validationNumbering()
+		hosted.Numbering = r.ws.ValidationNumbering()
 	}
 
-	if r.Script.Validation != "" {
-		if err := r.refuseErasedTests(ctx); err != nil {
+	if r.ws.Script.Validation != "" {
+		if err := r.data.RefuseErasedTests(ctx); err != nil {
 			return nil, err
 		}
-		hosted.Validation, _ = filepath.Abs(r.Script.Validation) // the working directory is the project's
+		hosted.Validation, _ = filepath.Abs(r.ws.Script.Validation) // the working directory is the project's
 	}
-	hosted.Reading = r.Reading("")
+	hosted.Reading = r.ws.Reading("")
 
-	if r.Script.Labels != nil && experiment.Training.Labels > 0 {
-		r.Script.Format = export.FolderFormat(hosted.Numbering.Format)
-		r.Script.Labels.Share = experiment.Training.LabelShare
-		if err := r.readLabels(ctx); err != nil {
+	if r.ws.Script.Labels != nil && experiment.Training.Labels > 0 {
+		r.ws.Script.Format = export.FolderFormat(hosted.Numbering.Format)
+		r.ws.Script.Labels.Share = experiment.Training.LabelShare
+		if err := r.data.ReadLabels(ctx); err != nil {
 			return nil, err
 		}
-		hosted.Mixing = &export.Mixing{Set: r.trainer.Labelled, Share: r.Script.Labels.Share}
+		hosted.Mixing = &export.Mixing{Set: r.ws.Trainer.Labelled, Share: r.ws.Script.Labels.Share}
 	}
 
 	if hosted.Baseline != nil && hasRun && r.hasSameBeforeCommand() {
-		hosted.Baseline.Command = r.newBeforeCommand()
+		hosted.Baseline.Command = r.data.NewBeforeCommand()
 	}
 
-	if r.isEmbedded() {
+	if r.ws.IsEmbedded() {
 		return r.startOnlyWorker(ctx, hosted)
 	}
 	return r.startFurtherWorker(ctx, hosted)
@@ -164,8 +164,8 @@ func (r *productionRun) addProject(ctx context.Context, hosted *Hosted) (stopWor
 
 // hasSameBeforeCommand reports whether the key before is a command, and is as it was in the experiment.
 func (r *productionRun) hasSameBeforeCommand() bool {
-	isSameCommand := r.BeforeCommand() != "" && r.Before == r.entry.Terms.Before
-	return isSameCommand && !r.sources.HasBeforeChanged(r.entry.Files, r.entry.Data)
+	isSameCommand := r.ws.BeforeCommand() != "" && r.ws.Before == r.ws.Entry.Terms.Before
+	return isSameCommand && !r.ws.Sources.HasBeforeChanged(r.ws.Entry.Files, r.ws.Entry.Data)
 }
 
 // startOnlyWorker starts the worker of the project's own server.
@@ -175,18 +175,18 @@ func (r *productionRun) startOnlyWorker(ctx context.Context, hosted *Hosted) (st
 		return nil, loop.Conflict("--from", "%s has changed since %s was generated, so the samples would be others. "+
 			"Undo the change, or get a verdict on it with hone run", humanize.Printable(changed), hosted.Campaign.Name)
 	}
-	hosted.Generator = cmp.Or(r.campaigns.PinnedGenerator, hosted.Generator)
+	hosted.Generator = cmp.Or(r.ws.Campaigns.PinnedGenerator, hosted.Generator)
 	return stop, err
 }
 
 // startFurtherWorker adds a worker to those of a shared server, if the caller may run one. It also provides the
 // generator's files, if no worker has needed them so far.
 func (r *productionRun) startFurtherWorker(ctx context.Context, hosted *Hosted) (stop func(), err error) {
-	caller, err := r.client.Whoami(ctx)
-	if err != nil || r.Generator == "" {
+	caller, err := r.ws.Client.Whoami(ctx)
+	if err != nil || r.ws.Generator == "" {
 		return func() {}, err
 	}
-	fleet, _ := r.client.CodeWorkers(ctx, r.BaseCampaign.Space, hosted.Campaign.Generator) // an older server has none
+	fleet, _ := r.ws.Client.CodeWorkers(ctx, r.ws.BaseCampaign.Space, hosted.Campaign.Generator) // an older server has none
 	mayNeedFiles := fleet.LacksFiles && fleet.Owner != "" && caller.Owns(fleet.Owner) &&
 		hosted.Campaign.GeneratorVersion == ""
 	if caller.Role != api.RoleOperator && !mayNeedFiles {
@@ -194,11 +194,11 @@ func (r *productionRun) startFurtherWorker(ctx context.Context, hosted *Hosted) 
 	}
 
 	stop, changed, err := r.startUnchangedWorker(ctx, hosted.Campaign)
-	if err != nil || (changed == "" && r.campaigns.PinnedGenerator == hosted.Generator) {
+	if err != nil || (changed == "" && r.ws.Campaigns.PinnedGenerator == hosted.Generator) {
 		return stop, err
 	}
 	stop()
-	r.Notef("Only the server's workers generate, because this folder does not have the generator %s%s.",
+	r.ws.Notef("Only the server's workers generate, because this folder does not have the generator %s%s.",
 		hosted.Generator, humanize.Optional(": %s has changed", humanize.Printable(changed)))
 	return func() {}, nil
 }
@@ -207,36 +207,47 @@ func (r *productionRun) startFurtherWorker(ctx context.Context, hosted *Hosted) 
 func (r *productionRun) startUnchangedWorker(
 	ctx context.Context, c *loop.Campaign,
 ) (stop func(), changed string, err error) {
-	declared, _ := r.DeclaredInputs() // a missing one is a change
-	changed, err = r.sources.FirstGeneratorEdit(r.entry.Files, r.entry.Data)
-	changed = cmp.Or(changed, project.FirstChanged(r.entry.Declared, declared))
+	declared, _ := r.ws.DeclaredInputs() // a missing one is a change
+	changed, err = r.ws.Sources.FirstGeneratorEdit(r.ws.Entry.Files, r.ws.Entry.Data)
+	changed = cmp.Or(changed, project.FirstChanged(r.ws.Entry.Declared, declared))
 	if changed != "" || err != nil {
 		return func() {}, changed, err
 	}
 
 	// Another setup could change the data of the last run, which would then start again.
-	if !history.HasBegun(r.Project, r.sources) {
-		if err := r.runSetup(ctx); err != nil {
+	if !history.HasBegun(r.ws.Project, r.ws.Sources) {
+		if err := r.ws.RunSetup(ctx); err != nil {
 			return nil, "", err
 		}
 	}
 
-	options := workerOptions{
-		isLent:    true,
-		openStore: r.checkExperimentStore,
-		onEdit:    func(context.Context, *codesend.Session, string) error { return errOutdated }, // the history stays
+	options := workspace.WorkerOptions{
+		IsLent:    true,
+		OpenStore: r.checkExperimentStore,
+		OnEdit:    func(context.Context, *codesend.Session, string) error { return workspace.ErrOutdated }, // the history stays
 	}
-	if r.isGuest {
-		options.spoolDir = embedded.GuestDir
+	if r.ws.IsGuest {
+		options.SpoolDir = embedded.GuestDir
 	}
-	stop, err = r.startWorker(ctx, options)
-	if errors.Is(err, errOutdated) {
+	stop, err = r.ws.StartWorker(ctx, options)
+	if errors.Is(err, workspace.ErrOutdated) {
 		return func() {}, "the generator's output", nil
 	}
-	version := r.campaigns.ProgramVersion
+	version := r.ws.Campaigns.ProgramVersion
 	if err == nil && version != "" && c.GeneratorVersion != "" && version != c.GeneratorVersion {
 		stop()
 		return func() {}, "the generator's command or version", nil
 	}
 	return stop, "", err
+}
+
+// checkExperimentStore returns workspace.ErrOutdated unless the generator still makes the samples of the experiment.
+func (r *productionRun) checkExperimentStore(ctx context.Context, generator *embedded.Generator) error {
+	if err := r.ws.OpenCache(ctx, generator, true /* continues */); err != nil {
+		return err
+	}
+	if r.ws.Entry.Outdated || r.ws.Reuse.IsOutdated(ctx, r.ws.Entry.Store, r.ws.HasRunSetup) {
+		return workspace.ErrOutdated
+	}
+	return generator.Failure
 }

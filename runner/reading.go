@@ -19,13 +19,12 @@ import (
 	"hone/runner/generation/embedded"
 	"hone/runner/project"
 	"hone/runner/project/history"
+	"hone/runner/workspace"
 	"hone/server"
 )
 
 // This file lets other commands use the data of the project that contains the working directory. It needs none of the
 // project's documents, runs none of its programs, and leaves its history alone.
-
-const pollInterval = 200 * time.Millisecond
 
 // Read finds or starts the project's server, and calls action. It waits while a short command is using the data.
 // With keep, a server that it has to start stays up until ctx ends.
@@ -45,7 +44,7 @@ func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverUR
 			return action(published)
 		}
 		announce()
-		if !wait.Sleep(ctx, pollInterval) {
+		if !wait.Sleep(ctx, workspace.PollInterval) {
 			return ctx.Err()
 		}
 	}
@@ -73,25 +72,6 @@ func RunningServer() string {
 		return ""
 	}
 	return published
-}
-
-// awaitReaders waits a while if a short command such as hone status has the project's lock. Unlike a run, such a command
-// publishes no address.
-func awaitReaders(ctx context.Context) {
-	const patience = 30 * time.Second
-
-	lock, err := os.Open(project.StateDir)
-	if err != nil {
-		return
-	}
-	defer lock.Close()
-
-	deadline := time.Now().Add(patience)
-	for errors.Is(filelock.TryLock(lock), filelock.ErrLocked) && embedded.PublishedAddress() == "" {
-		if time.Now().After(deadline) || !wait.Sleep(ctx, pollInterval) {
-			return
-		}
-	}
 }
 
 // onStoppedServer starts the project's server for an action. The caller holds the project's lock.
@@ -132,7 +112,7 @@ func onStoppedServer(parent context.Context, stderr io.Writer, keep bool, action
 // settleExperiments marks the experiments of killed runs as interrupted. It then waits a while for any missing figures,
 // as with the data of an earlier release.
 func settleExperiments(ctx context.Context, client *api.Client) error {
-	for deadline := time.Now().Add(30 * time.Second); ; wait.Sleep(ctx, pollInterval) {
+	for deadline := time.Now().Add(30 * time.Second); ; wait.Sleep(ctx, workspace.PollInterval) {
 		list, err := client.Experiments(ctx, api.ListQuery{})
 		isComparing := false
 		for _, e := range list.Experiments {

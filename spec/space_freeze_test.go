@@ -16,7 +16,7 @@ import (
 	"hone/loop"
 	"hone/loop/decide"
 	loopevidence "hone/loop/evidence"
-	"hone/loop/space"
+	loopspace "hone/loop/space"
 )
 
 // catalogue answers every query with n assets. levels gives their levels of the matched factors.
@@ -54,11 +54,11 @@ func TestFewAssetsBecomeLevels(t *testing.T) {
 
 		parsed, err := ParseSpace(frozen.Document)
 		isSameSpace := err == nil && reflect.DeepEqual(&parsed, frozen.Space.Unfrozen())
-		if !isSameSpace || !slices.Equal(space.LevelNames(&parsed.Factors[0]), []string{"é: a0", "é: a1"}) {
+		if !isSameSpace || !slices.Equal(loopspace.LevelNames(&parsed.Factors[0]), []string{"é: a0", "é: a1"}) {
 			t.Errorf("%v: the document is\n%s", err, frozen.Document)
 		}
 		many, err := FreezeAssets([]byte(doc), catalogue(MaxAssetLevels+1))
-		if err != nil || string(many.Document) != doc || many.Space.Factors[0].Level(space.AnyAsset) != 0 {
+		if err != nil || string(many.Document) != doc || many.Space.Factors[0].Level(loopspace.AnyAsset) != 0 {
 			t.Errorf("with many assets: %v", err)
 		}
 	}
@@ -161,7 +161,7 @@ func BenchmarkDecideAssets(b *testing.B) {
 			}
 
 			for _, s := range scenarios {
-				line := loopevidence.Line{Codes: s.Codes, Source: space.SourceTarget, Origin: loopevidence.Synthetic, Rows: 1}
+				line := loopevidence.Line{Codes: s.Codes, Source: loopspace.SourceTarget, Origin: loopevidence.Synthetic, Rows: 1}
 				if random.Float64() < 0.05 || s.Codes[0] == 1 && s.Codes[5] == 2 && random.Float64() < 0.6 {
 					line.Failures = 1
 				}
@@ -174,7 +174,7 @@ func BenchmarkDecideAssets(b *testing.B) {
 			began := cpuTime()
 
 			for b.Loop() {
-				if round, err = decide.Decide(space, &policy, nil, evidence, space.Budget{Campaign: "c", Number: 1, Train: 100_000, Revision: space.MainEffects}, 1); err != nil || len(round.Components) < 2 {
+				if round, err = decide.Decide(space, &policy, nil, evidence, loopspace.Budget{Campaign: "c", Number: 1, Train: 100_000, Revision: loopspace.MainEffects}, 1); err != nil || len(round.Components) < 2 {
 					b.Fatal(err, round.Components)
 				}
 			}

@@ -21,6 +21,7 @@ import (
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/request"
 	"hone/runner/project"
+	"hone/runner/workspace"
 	"hone/server"
 	"hone/spec/usage"
 )
@@ -37,7 +38,7 @@ func (m *makeRun) produce(c *cli.Context) error {
 		return usage.Errorf("--from needs an experiment and a number of samples, as in --from signs -n 10000")
 	}
 
-	options := runner.Options{Stderr: m.stderr, Terminal: cmdutil.Terminal{Command: c}}
+	options := workspace.Options{Stderr: m.stderr, Terminal: cmdutil.Terminal{Command: c}}
 	m.inProject = runner.IsProject() && !cmdutil.NamesServer(c) && project.Exists(embedded.ServerDir)
 	if !m.inProject {
 		options.Client = cmdutil.NewClient(c)

@@ -13,7 +13,7 @@ import (
 
 	"hone/examples/shapes"
 	"hone/program/child"
-	"hone/runner"
+	"hone/runner/night"
 )
 
 // calendar has the nights on which the nightly demo's world changes. They count from 1.
@@ -107,13 +107,13 @@ func (n *nightlyDemo) hone(ctx context.Context, arguments ...string) ([]byte, er
 }
 
 // playNight takes a day's photographs, plays its night, and answers the request for labels. The last night is yesterday's.
-func (n *nightlyDemo) playNight(ctx context.Context, night int) error {
-	n.story.beforeNight(night)
-	day := n.started.AddDate(0, 0, night-n.calendar.Nights-1).Format(time.DateOnly)
-	if err := n.world.photograph(filepath.Join(n.project, "camera", day), night, dailyPhotographs, false); err != nil {
+func (n *nightlyDemo) playNight(ctx context.Context, number int) error {
+	n.story.beforeNight(number)
+	day := n.started.AddDate(0, 0, number-n.calendar.Nights-1).Format(time.DateOnly)
+	if err := n.world.photograph(filepath.Join(n.project, "camera", day), number, dailyPhotographs, false); err != nil {
 		return err
 	}
-	if night == n.calendar.Fault {
+	if number == n.calendar.Fault {
 		marker := filepath.Join(n.project, faultFile)
 		if err := os.WriteFile(marker, nil, 0o644); err != nil {
 			return err
@@ -125,13 +125,13 @@ func (n *nightlyDemo) playNight(ctx context.Context, night int) error {
 	if err != nil {
 		return err
 	}
-	var result runner.NightResult
+	var result night.Result
 	if err := json.Unmarshal(output, &result); err != nil {
 		return err
 	}
 
 	labelErr := n.world.label(filepath.Join(n.project, "hone-results", "to-label"))
-	return errors.Join(labelErr, n.story.afterNight(ctx, &result.Night), n.measure(night))
+	return errors.Join(labelErr, n.story.afterNight(ctx, &result.Night), n.measure(number))
 }
 
 // measure compares the model in production with that of the launch, once a week and on the last night.

@@ -9,8 +9,10 @@ import (
 	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/runner"
+	"hone/runner/experiment"
 	"hone/runner/generation/embedded"
 	"hone/runner/project"
+	"hone/runner/workspace"
 	"hone/spec/usage"
 	"hone/verdicts"
 )
@@ -86,7 +88,7 @@ func projectServerFlag() cli.Flag {
 
 // action validates the flags, and runs or checks the project.
 func action(c *cli.Context) error {
-	options := runner.Options{
+	options := workspace.Options{
 		Dir:              c.Args().First(),
 		ServerURL:        c.String("server"),
 		Listen:           c.String("listen"),
@@ -115,12 +117,12 @@ func action(c *cli.Context) error {
 	if options.ServerURL != "" {
 		options.Client = cmdutil.NewClient(c)
 	}
-	return runner.Run(c.Context, options, func(result *runner.Result) error {
+	return experiment.Run(c.Context, options, func(result *experiment.Result) error {
 		return cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, result) })
 	})
 }
 
-func checkFlags(c *cli.Context, o *runner.Options) error {
+func checkFlags(c *cli.Context, o *workspace.Options) error {
 	switch {
 	case c.Bool("check") && (o.Fresh || o.Resume || o.Keep):
 		return usage.Errorf("--check neither uses nor leaves an experiment: omit --fresh, --resume and --keep")

@@ -14,8 +14,9 @@ import (
 	"hone/cli/worker"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/runner"
 	"hone/runner/generation/embedded"
+	"hone/runner/night"
+	"hone/runner/workspace"
 	"hone/spec/usage"
 	"hone/verdicts/promotion"
 )
@@ -50,8 +51,8 @@ Examples:
 }
 
 // projectOptions returns the options that all commands on a nightly loop have.
-func projectOptions(c *cli.Context) runner.Options {
-	options := runner.Options{
+func projectOptions(c *cli.Context) workspace.Options {
+	options := workspace.Options{
 		ServerURL: c.String("server"),
 		PassEnv:   c.StringSlice("pass-env"),
 		Stderr:    c.App.ErrWriter,
@@ -65,7 +66,7 @@ func projectOptions(c *cli.Context) runner.Options {
 
 func playNight(c *cli.Context) error {
 	today := time.Now().Format(time.DateOnly)
-	options := runner.NightOptions{Options: projectOptions(c), Day: today, Check: c.Bool("check")}
+	options := night.Options{Options: projectOptions(c), Day: today, Check: c.Bool("check")}
 	options.Dir = c.Args().First()
 	options.Listen = c.String("listen")
 	if c.IsSet("date") {
@@ -82,12 +83,12 @@ func playNight(c *cli.Context) error {
 		return usage.Errorf("--listen is for the server that hone night starts, but --server or HONE_SERVER names another")
 	}
 
-	return runner.PlayNight(c.Context, options, func(result *runner.NightResult) error {
+	return night.Play(c.Context, options, func(result *night.Result) error {
 		return cmdutil.Show(c, result, func(w io.Writer) { writeNight(w, result, options.Check) })
 	})
 }
 
-func writeNight(w io.Writer, result *runner.NightResult, isCheck bool) {
+func writeNight(w io.Writer, result *night.Result, isCheck bool) {
 	n := &result.Night
 	heading := fmt.Sprintf("Night %d of %s, %s", n.Number, result.Loop.Name, n.Day)
 	switch {
@@ -189,7 +190,7 @@ func actOnLoop(c *cli.Context, action string) error {
 		}
 	}
 
-	return runner.ActOnLoop(c.Context, projectOptions(c), action, c.Args().First(), cmdutil.AuditInfo(c),
+	return night.Act(c.Context, projectOptions(c), action, c.Args().First(), cmdutil.AuditInfo(c),
 		func(summary *api.LoopSummary) error {
 			return cmdutil.Show(c, summary, func(w io.Writer) { cmdutil.WriteLoop(w, summary) })
 		})

@@ -11,12 +11,13 @@ import (
 	"hone/internal/lists"
 	"hone/loop/arms"
 	"hone/runner"
+	"hone/runner/experiment"
 	"hone/verdicts"
 )
 
 // writeResult prints the answer with its reasons, the warnings and the next step, and the verdict as the last line. All
 // else is in the report.
-func writeResult(w io.Writer, result *runner.Result) {
+func writeResult(w io.Writer, result *experiment.Result) {
 	description := result.Description()
 	if description != nil {
 		cmdutil.NewParagraph(w, description.Answer())
@@ -49,7 +50,7 @@ func writeResult(w io.Writer, result *runner.Result) {
 }
 
 // writeNextStep prints the report's next step, and says where the report is.
-func writeNextStep(w io.Writer, result *runner.Result) {
+func writeNextStep(w io.Writer, result *experiment.Result) {
 	writeCommand := func(command string) {
 		fmt.Fprint(w, humanize.Optional("   %s\n", humanize.Printable(command)))
 	}

@@ -11,13 +11,14 @@ import (
 	"hone/runner"
 	"hone/runner/generation/embedded"
 	"hone/runner/project"
+	"hone/runner/workspace"
 )
 
 // This file points other commands at the server of the project that contains the working directory.
 
 // Host is [runner.Host] for a command. While action runs, the command's clients use the project's server.
 func Host(c *cli.Context, action func(*runner.Hosted) error) error {
-	options := runner.Options{Stderr: c.App.ErrWriter, Terminal: cmdutil.Terminal{Command: c}}
+	options := workspace.Options{Stderr: c.App.ErrWriter, Terminal: cmdutil.Terminal{Command: c}}
 	options.PassEnv = c.StringSlice("pass-env")
 	return runner.Host(c.Context, options, action)
 }

@@ -2,6 +2,7 @@ package project
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 )
 
@@ -48,3 +49,8 @@ func (j Job) Variables() []string {
 
 // Exports returns the shell command that sets the job's variables. Their values need no quotes.
 func (j Job) Exports() string { return "export " + strings.Join(j.Variables(), " ") }
+
+// JobSeed returns [Job].Seed for a repetition, which counts from 0. Many libraries accept only 31 bits.
+func (p *Project) JobSeed(repetition int) string {
+	return strconv.FormatUint((p.BaseCampaign.Seed+uint64(repetition))%(1<<31), 10)
+}

@@ -19,7 +19,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/runner"
+	"hone/runner/night"
 	"hone/tests/long"
 )
 
@@ -108,7 +108,7 @@ func (p *nightProject) hone(wantCode int, args ...string) (stdout, stderr string
 func dayOfNight(number int) string { return fmt.Sprintf("2025-03-%02d", number) }
 
 // play plays a night, and checks its state and the model in production.
-func (p *nightProject) play(number int, plan, wantState, wantModel string) (result runner.NightResult) {
+func (p *nightProject) play(number int, plan, wantState, wantModel string) (result night.Result) {
 	p.t.Helper()
 	writeProjectFile(p.t, p.dir, "plan", plan)
 	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(number), "--output", "json")
@@ -452,7 +452,7 @@ func TestANightDoesNotPromoteAModelThatWasTrainedOnTheFixedSet(t *testing.T) {
 
 	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(1), "--output", "json")
 
-	var result runner.NightResult
+	var result night.Result
 	noError(t, json.Unmarshal([]byte(stdout), &result))
 	night := result.Night
 	if night.State != api.NightWaiting || len(night.Figures) > 0 || !strings.Contains(night.Reason, "examples of the fixed set") {

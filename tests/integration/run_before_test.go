@@ -15,7 +15,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/runner"
+	"hone/runner/experiment"
 	"hone/tests/long"
 )
 
@@ -42,7 +42,7 @@ func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
 	dir := soundsProject(t, training+"before: sh own.sh {dir} {count} {seed} {class=(*)/*.wav}\narms: {control: {}}")
 
 	_, stdout, stderr := runProject(t, dir, "--output", "json")
-	var result runner.Result
+	var result experiment.Result
 	if err := json.Unmarshal([]byte(stdout), &result); err != nil || result.Verdict == nil {
 		t.Fatal(err, stdout, stderr)
 	}

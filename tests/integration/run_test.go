@@ -16,7 +16,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/runner"
+	"hone/runner/experiment"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -103,21 +103,21 @@ func runProject(t *testing.T, dir string, args ...string) (code int, stdout, std
 // runResult is what scripts read from `hone run --output json`.
 type runResult struct {
 	Accuracy   float64
-	Conclusion string      `json:"conclusion"`
-	Metric     string      `json:"metric"`
-	Reused     bool        `json:"reused"`
-	Findings   []string    `json:"findings"`
-	Gain       float64     `json:"gain"`
-	Interval   [2]float64  `json:"interval"`
-	EvalSet    string      `json:"eval_set"`
-	HeldOut    bool        `json:"held_out"`
-	Seeds      int         `json:"seeds"`
-	Campaign   string      `json:"campaign"`
-	Dataset    string      `json:"dataset"`
-	Report     string      `json:"report"`
-	Warnings   []string    `json:"warnings"`
-	Cost       runner.Cost `json:"cost"`
-	Before     any         `json:"before"`
+	Conclusion string          `json:"conclusion"`
+	Metric     string          `json:"metric"`
+	Reused     bool            `json:"reused"`
+	Findings   []string        `json:"findings"`
+	Gain       float64         `json:"gain"`
+	Interval   [2]float64      `json:"interval"`
+	EvalSet    string          `json:"eval_set"`
+	HeldOut    bool            `json:"held_out"`
+	Seeds      int             `json:"seeds"`
+	Campaign   string          `json:"campaign"`
+	Dataset    string          `json:"dataset"`
+	Report     string          `json:"report"`
+	Warnings   []string        `json:"warnings"`
+	Cost       experiment.Cost `json:"cost"`
+	Before     any             `json:"before"`
 }
 
 func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stderr string) {

@@ -92,7 +92,7 @@ var prohibitions = []struct {
 	{
 		folders:      []string{"runner"},
 		dependencies: []string{"github.com/urfave/cli", "hone/cli"},
-		reason:       "flags and output belong to the commands, which pass runner.Options",
+		reason:       "flags and output belong to the commands, which pass workspace.Options",
 	},
 	{
 		folders:      []string{"coordinator/leader", "coordinator/schedule", "coordinator/state"},

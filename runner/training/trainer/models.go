@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -63,4 +64,9 @@ func (t *Runner) MissingRound(ctx context.Context, campaign string) (int, error)
 		return 0, err
 	}
 	return max(1, c.Round), err
+}
+
+// DatasetsOf returns the datasets that an arm's model was trained on. By default, that is its campaign's.
+func DatasetsOf(model api.Model) []string {
+	return strings.Split(cmp.Or(model.TrainedOn, model.ModelLine), ", ")
 }

@@ -1,0 +1,17 @@
+// Package files has the files of a project's nightly loop. Package runner plays the nights.
+//
+//   - camera.go: the new photographs in the camera's folder
+//   - images.go: copies of imported photographs, and of the answers to label requests
+//   - margin.go: the photographs of which a model is least sure
+//   - sorting.go: the folder in which people label by moving files
+//   - models.go: the promoted models, and the link to that in production
+//
+// # Failures
+//
+// The server has the loop's history, and every file here follows from that or only saves work. So each function can be
+// repeated after the process was killed.
+//
+// # Rules guarded here
+//
+// C51: the folder production always has one whole model, whose digest the server has recorded.
+package files

@@ -1,0 +1,68 @@
+package userdata
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"hone/dataio/labelled"
+	"hone/dataio/realdata"
+	"hone/internal/activity"
+	"hone/internal/humanize"
+	"hone/runner/project"
+	"hone/runner/training/checks"
+	"hone/runner/userdata/erased"
+)
+
+// ReadLabels reads the examples of the key labels. It follows the setup, which may write them.
+func (d *Data) ReadLabels(ctx context.Context) error {
+	defer activity.Begin("Reading the data of the key labels")()
+
+	key := d.ws.Script.Labels
+	if key == nil {
+		return nil
+	}
+	if !project.Exists(key.Folder) {
+		if err := d.ws.RunSetup(ctx); err != nil {
+			return err
+		}
+	}
+
+	set, err := labelled.Read(key.Folder, d.ws.Reading(""))
+	if err == nil {
+		err = checks.RefuseTestImages(ctx, d.ws.Project, d.ws.Sources.TrainingPaths(), set.Paths(), d.ws.WarnNow)
+	}
+	if err == nil {
+		err = d.Tests.CheckRows(ctx, set)
+	}
+	if err != nil {
+		return d.ws.KeyErrorf("labels: %w", err)
+	}
+
+	if err := erased.Refuse(ctx, d.ws.Client, "labels", set.Paths); err != nil {
+		return err
+	}
+
+	d.ws.Trainer.Labelled = set
+	d.showSet("labels", set.Dir, set.Source)
+	d.warnOfEarlierRules(set.Source, "", func(options realdata.Options) (*realdata.Set, error) {
+		present, err := labelled.Read(key.Folder, options)
+		return cmp.Or(present, set).Source, err
+	})
+	d.ws.Notef("Hone repeats these %s, for %.0f %% of the training data.",
+		humanize.Count(len(set.Examples), "labelled example"), 100*key.Share)
+	if len(set.Examples)+len(set.Source.WithoutClass()) < key.Ask {
+		d.ws.Notef("Hone asks only while that folder has no labels. To choose %d photographs, name another.", key.Ask)
+	}
+	return nil
+}
+
+// AwaitsLabels reports whether the project asks for labels, and has none yet.
+func (d *Data) AwaitsLabels() bool {
+	key := d.ws.Script.Labels
+	if key == nil || key.Ask == 0 {
+		return false
+	}
+	_, err := labelled.Read(key.Folder, d.ws.Reading("")) // readLabels reports other errors
+	return !project.Exists(key.Folder) || errors.Is(err, labelled.ErrNoLabels)
+}
