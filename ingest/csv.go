@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/usertext"
 	"hone/loop"
 	"hone/loop/space"
 )
@@ -25,7 +26,7 @@ const maxColumns = 1 << 14
 func decodeCSV(r io.Reader, b *builder) error {
 	// The CSV reader buffers a whole row, so limit the row's length, and charge for the worst case of a cell per byte.
 	buffers := scratch{charge: b.charge}
-	limit := &rowLimitReader{r: r, onBuffered: func(bytes int64) error { return buffers.reserve(bytes * cellBytes) }}
+	limit := &rowLimitReader{r: usertext.NewReader(r), onBuffered: func(bytes int64) error { return buffers.reserve(bytes * cellBytes) }}
 	reader := csv.NewReader(limit)
 	reader.ReuseRecord = true
 	names, err := reader.Read()
@@ -39,8 +40,7 @@ func decodeCSV(r io.Reader, b *builder) error {
 		return malformedf(location(1, ""), "%d columns; at most %d are allowed", len(names), maxColumns)
 	}
 
-	names = slices.Clone(names)                       // the reader reuses its slice
-	names[0] = strings.TrimPrefix(names[0], "\ufeff") // a byte order mark
+	names = slices.Clone(names) // the reader reuses its slice
 
 	binder := columnBinder{b: b, seen: map[string]bool{}}
 	columns := make([]column, len(names))
@@ -82,6 +82,9 @@ func decodeCSV(r io.Reader, b *builder) error {
 func csvError(err error, line int) error {
 	if errors.Is(err, errLongRow) {
 		return longRowError(line)
+	}
+	if errors.Is(err, usertext.ErrEncoding) {
+		return malformedf("body", "%v", err)
 	}
 	if parseErr, ok := errors.AsType[*csv.ParseError](err); ok {
 		return malformedf(location(parseErr.Line, ""), "not CSV: %v", parseErr.Err)

@@ -28,6 +28,7 @@
 //   - [hone/internal/spreadsheet]: escaping of formulas in CSV files
 //   - [hone/internal/sqlfile]: named queries in embedded .sql files, and rows scanned by column name
 //   - [hone/internal/supervisor]: running a program so that all its descendants end with it
+//   - [hone/internal/usertext]: turning the bytes of a user's file into text
 //   - [hone/internal/wait]: cancellable waits and exponential backoff
 //
 // The API of packages gate and loop names four types by paths in this folder, so their declarations stay here:

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/internal/usertext"
 	"hone/program/child"
 )
 
@@ -22,12 +23,12 @@ func readLines(in child.Folder, files map[string]string) (map[string][]string, e
 		if err != nil {
 			return nil, fmt.Errorf("{lines=%s}: %w", path, errors.Unwrap(err))
 		}
-		text := strings.TrimPrefix(string(content), "\uFEFF")
-		if strings.Contains(text, "\x00") {
-			return nil, fmt.Errorf("{lines=%s}: it seems to be UTF-16: save it as UTF-8", path)
+		text, err := usertext.Decode(content)
+		if err != nil {
+			return nil, fmt.Errorf("{lines=%s}: %w", path, err)
 		}
 
-		for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
+		for line := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return r == '\n' || r == '\r' }) {
 			if strings.TrimSpace(line) != "" {
 				lines[name] = append(lines[name], line)
 			}

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +20,7 @@ import (
 	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/program"
 	"hone/program/placeholder"
 	"hone/runner/generation/codefetch"
@@ -37,8 +37,9 @@ func WithProjectEdits(command string, warnings io.Writer) string {
 			Edit      map[string]any
 			Warm      *bool
 		}
-		text, _ := os.ReadFile(file) // the folder need not be a project
-		if yaml.Unmarshal(bytes.TrimPrefix(text, []byte("\uFEFF")), &settings) != nil {
+		content, _ := os.ReadFile(file)     // the folder need not be a project
+		text, _ := usertext.Decode(content) // a comment in another encoding must not drop the edits
+		if yaml.Unmarshal(text, &settings) != nil {
 			continue
 		}
 

@@ -12,10 +12,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/loop/aggregate"
 	"hone/spec/spelling"
 )
@@ -31,7 +33,7 @@ const (
 
 // readHead returns the beginning of a file as text, or "" if it cannot be read. Reading the whole file reports why.
 func readHead(path string) string {
-	text, err := tablefile.OpenText(path)
+	text, err := tablefile.OpenLog(path)
 	if err != nil {
 		return ""
 	}
@@ -43,7 +45,7 @@ func readHead(path string) string {
 
 // readTail returns a text, or at least its last maxSummaryBytes.
 func readTail(path string) (tail string, isWhole bool, _ error) {
-	text, err := tablefile.OpenText(path)
+	text, err := tablefile.OpenLog(path)
 	if err != nil {
 		return "", false, err
 	}
@@ -280,6 +282,10 @@ func (r *reading) refuseLog(table *tablefile.TableFile) error {
 func (r *reading) writeSummary(s *summary.Summary, err error) error {
 	if err != nil {
 		return r.errorf("%w", err)
+	}
+	isGarbled := func(class string) bool { return strings.ContainsRune(class, utf8.RuneError) }
+	if class, isFound := lists.First(s.Classes(), isGarbled); isFound {
+		return r.errorf("the class %q %w", class, usertext.ErrEncoding)
 	}
 	r.results.Kind = s.Description()
 	r.results.Add(s.Remarks)

@@ -16,6 +16,7 @@ import (
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/media/imagefile"
@@ -278,7 +279,8 @@ func checkSidecar(content []byte, isSample bool) error {
 // checkJSON rejects only a document that ends early. Other programs may accept what is not strictly JSON, such as NaN.
 func checkJSON(content []byte) error {
 	var value json.RawMessage
-	text := bytes.TrimRight(bytes.TrimPrefix(content, []byte(byteOrderMark)), "\x00")
+	text, _ := usertext.Decode(content) // a wrong encoding does not hide an early end
+	text = bytes.TrimRight(text, "\x00")
 	switch err := json.NewDecoder(bytes.NewReader(text)).Decode(&value); {
 	case errors.Is(err, io.EOF):
 		return errEmpty

@@ -17,6 +17,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/loop"
 )
 
@@ -197,13 +198,14 @@ func (s *Source) readSidecar(example *labelledExample, file string, space *loop.
 	return nil
 }
 
-const byteOrderMark = "\ufeff"
-
 // parseSidecar returns nil unless a sidecar is a JSON object, since only that can name factors.
-func parseSidecar(text []byte) (map[string]any, error) {
-	text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte(byteOrderMark)))
-	if !bytes.HasPrefix(text, []byte("{")) {
+func parseSidecar(content []byte) (map[string]any, error) {
+	text, err := usertext.Decode(content)
+	if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
 		return nil, nil
+	}
+	if err != nil {
+		return nil, err
 	}
 	return readRecord(text)
 }

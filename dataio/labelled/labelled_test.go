@@ -89,7 +89,7 @@ func TestEachLayoutIsRead(t *testing.T) {
 			"images/IMG_1.jpg": photo, "images/DSC_1.jpg": photo, "labels/IMG_1.txt": "1 .5 .5 .5 .5", "classes.txt": "bolt\nnut",
 		}},
 		"Excel's semicolons, notes and encoding": {"imagefolder", "écrou", files{
-			"1.jpg": photo, "labels.csv": "no;Class;file;note\r\n1;\xe9crou;1.jpg;dark\r\n2;nut;deleted.jpg;\r\n;;;\r\n",
+			"1.jpg": photo, "labels.csv": "\ufeffno;Class;file;note\r\n1;écrou;1.jpg;dark\r\n2;nut;deleted.jpg;\r\n;;;\r\n",
 		}},
 		"the class before the file": {"imagefolder", "2; 1", files{"1.jpg": photo, "2.jpg": photo, "labels.csv": "2,1.jpg,\n1,2.jpg,"}},
 		"Pascal VOC":                {"yolo", "nut{10 5 20 10}", files{"a.jpg": photo, "a.xml": voc}},

@@ -190,9 +190,6 @@ func (s *Set) ReadList(kind string) (labels map[string]string, _ error) {
 	s.LabelFiles = append(s.LabelFiles, list.Files...)
 	s.MarkUsed(list.Files...)
 	s.entries = append(s.entries, list.LeftOut...)
-	for _, file := range list.NotUnicode {
-		s.warnings = append(s.warnings, s.Path(file)+" is not UTF-8, and is read as Windows-1252.")
-	}
 
 	labels = map[string]string{}
 	for _, file := range s.Images {

@@ -15,6 +15,7 @@ import (
 	"hone/dataio/importing/folder"
 	"hone/internal/activity"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/media/imagefile"
 )
 
@@ -202,8 +203,7 @@ func (s *Set) labelsManyImages(file string) bool {
 		return folder.IsCOCO(f)
 	}
 
-	head, _ := io.ReadAll(io.LimitReader(f, 16<<10)) // a folder has no content
-	head = bytes.ReplaceAll(head, []byte{0}, nil)    // of UTF-16
+	head, _ := io.ReadAll(usertext.Unchecked(io.LimitReader(f, 16<<10))) // a folder has no content
 	if hasType(file, "xml") {
 		return bytes.Contains(head, []byte("<annotations"))
 	}

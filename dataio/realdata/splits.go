@@ -1,6 +1,7 @@
 package realdata
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/media/imagefile"
 )
 
@@ -94,6 +96,19 @@ func (s *Set) chooseSplit() error {
 	s.SplitFiles = slices.DeleteFunc(append([]string{chosen.source}, chosen.declared...), s.isFolder)
 	s.MarkUsed(s.SplitFiles...)
 	s.keepSplit(chosen, splits)
+	return s.checkSplitEncoding()
+}
+
+// checkSplitEncoding rejects a list in another encoding, because the split would lack the images whose names have accents.
+func (s *Set) checkSplitEncoding() error {
+	for _, file := range s.SplitFiles {
+		if !hasType(file, "txt", "csv", "tsv") {
+			continue
+		}
+		if _, err := folder.ReadText(s.Files, file); errors.Is(err, usertext.ErrEncoding) {
+			return err
+		}
+	}
 	return nil
 }
 

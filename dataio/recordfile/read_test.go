@@ -46,7 +46,7 @@ func TestValuesStayAsTheyAreWritten(t *testing.T) {
 		{"a.json", `{"a": [1, 2], "b": [[3], "4"]}`, `{"a":1,"b":[3]}{"a":2,"b":"4"}`},
 		{"a.json", `{"columns": ["a"], "index": [0], "data": [[1.0]]}`, `{"a":1.0}`},
 		{"a.jsonl", `{"a": [1, 2], "b": [3, 4]}`, `{"a":[1,2],"b":[3,4]}`},
-		{"a.csv", "Questions\n\na|b\n\xe9| 1\na|b\nx|2\nTotal|\n", `{"a":"é","b":" 1"}{"a":"x","b":"2"}`},
+		{"a.csv", "Questions\n\na|b\né| 1\na|b\nx|2\nTotal|\n", `{"a":"é","b":" 1"}{"a":"x","b":"2"}`},
 		{"a.csv", "sql\nSELECT 1;\nSELECT 2;\n", `{"sql":"SELECT 1;"}{"sql":"SELECT 2;"}`},
 		{"a.csv", "code\n\"```\nx\n```\"\n", "{\"code\":\"```\\nx\\n```\"}"},
 		{"a.tsv", "text\na, b\nc, d\n", `{"text":"a, b"}{"text":"c, d"}`},

@@ -19,9 +19,10 @@ import (
 // asText converts the encoding for a decoder of text.
 func asText(decode decoder) decoder {
 	return func(t *Table, content []byte) error {
-		text := tabletext.NewText(bytes.NewReader(content))
-		content, _ = io.ReadAll(text) // reading from memory cannot fail
-		t.Notes = text.Notes("It")
+		content, err := io.ReadAll(tabletext.NewText(bytes.NewReader(content)))
+		if err != nil {
+			return err
+		}
 		return decode(t, content)
 	}
 }

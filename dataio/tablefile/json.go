@@ -29,8 +29,11 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 	start := byte(' ')
 	for strings.IndexByte(" \t\n", start) >= 0 {
 		b, err := text.ReadByte()
-		if err != nil {
+		if errors.Is(err, io.EOF) {
 			return invalid.Errorf(name, "the file is empty")
+		}
+		if err != nil {
+			return err
 		}
 		start = b
 	}

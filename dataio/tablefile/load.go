@@ -81,19 +81,14 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, options R
 	}
 
 	// Any other file is delimited text.
-	text := tabletext.NewText(contents)
-	lines, err := tabletext.NewLines(name, text)
+	lines, err := tabletext.NewLines(name, tabletext.NewText(contents))
 	if err != nil {
 		return err
 	}
 
 	// Semicolons are the usual delimiter where the comma is the decimal sign.
 	f.decimalComma = f.decimalComma || lines.Delimiter() == ';'
-	if err := f.loadLines(ctx, part, name, lines, false); err != nil {
-		return err
-	}
-	f.notes = append(f.notes, text.Notes(name)...)
-	return nil
+	return f.loadLines(ctx, part, name, lines, false /* ragged */)
 }
 
 // loadLines creates a table from the lines of source. A grid finds the header and the rows among them. ragged is set if

@@ -16,9 +16,9 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"hone/dataio/tabletext"
 	"hone/internal/invalid"
 	"hone/internal/sqlfile"
+	"hone/internal/usertext"
 	"hone/loop"
 )
 
@@ -80,7 +80,8 @@ var unsupportedFormats = []struct{ magic, description, remedy string }{
 // formatOf detects a file's format by the magic bytes in head, its first bytes, and falls back on its extension.
 func formatOf(name string, head []byte) (string, error) {
 	start := string(head)
-	text := strings.TrimLeft(strings.TrimPrefix(start, "\ufeff"), " \t\r\n")
+	decoded, _ := usertext.Decode(head) // reading the whole file reports a wrong encoding
+	text := strings.TrimLeft(string(decoded), " \t\r\n")
 
 	extension := filepath.Ext(uncompressedName(name))
 	switch {
@@ -114,14 +115,13 @@ func formatOf(name string, head []byte) (string, error) {
 		}
 	}
 
-	// The file is text, unless it has control characters. UTF-16 text contains zero bytes.
-	_, isUTF16 := tabletext.DetectUTF16(head)
+	// The file is text, unless it has control characters. Zero bytes may be UTF-16, for which the reader has a remedy.
 	switch {
 	case extension == ".csv" || extension == ".tsv" || extension == ".tab":
 		return formatCSV, nil
 	case extension == ".json" || extension == ".ndjson" || extension == ".jsonl" || strings.IndexAny(text, "{[") == 0:
 		return formatJSON, nil
-	case isUTF16 || !bytes.ContainsAny(head, "\x00\x01\x02\x03\x04\x05\x06"):
+	case !strings.ContainsAny(text, "\x01\x02\x03\x04\x05\x06"):
 		return formatCSV, nil
 	}
 	return "", invalid.Errorf(name, "the file is neither text nor in a supported binary format").

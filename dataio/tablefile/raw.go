@@ -12,17 +12,24 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/andybalholm/crlf"
 	"github.com/xuri/excelize/v2"
 
 	"hone/dataio/tabletext"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 )
 
 // This file gives access to files whose layout the caller interprets, such as a matrix without a header.
 
 // OpenText opens a file that may be compressed, and reads it as UTF-8 with "\n" line endings.
-func OpenText(path string) (io.ReadCloser, error) {
+func OpenText(path string) (io.ReadCloser, error) { return openAs(path, usertext.NewReader) }
+
+// OpenLog is [OpenText] for a text that may be the output of a program, in which a stray byte does no harm.
+func OpenLog(path string) (io.ReadCloser, error) { return openAs(path, usertext.Unchecked) }
+
+func openAs(path string, decode func(io.Reader) io.Reader) (io.ReadCloser, error) {
 	source, err := openDecompressed(path, nil)
 	if err != nil {
 		return nil, err
@@ -30,7 +37,7 @@ func OpenText(path string) (io.ReadCloser, error) {
 	return struct {
 		io.Reader
 		io.Closer
-	}{tabletext.NewText(source), source}, nil
+	}{crlf.NewReader(decode(source)), source}, nil
 }
 
 // ValidJSON replaces NaN and Infinity, which Python writes into JSON, with empty strings.

@@ -1,7 +1,6 @@
 package project
 
 import (
-	"bytes"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -75,7 +74,7 @@ func (p *Project) readArms() error {
 		if _, err := spec.ParsePolicy(text); err != nil {
 			return specfile.WithPath(p.Path(arm.Policy), err)
 		}
-		arm.PolicyFile = Document{Name: filepath.Clean(arm.Policy), Text: bytes.TrimPrefix(text, []byte("\uFEFF"))}
+		arm.PolicyFile = Document{Name: filepath.Clean(arm.Policy), Text: text}
 		p.Arms[name] = arm
 	}
 	return nil

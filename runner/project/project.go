@@ -80,7 +80,6 @@ func Open(dir string) (*Project, error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
-		doc.Text = bytes.TrimPrefix(doc.Text, []byte("\uFEFF")) // a byte order mark
 	}
 
 	for _, required := range []Document{p.CampaignFile, p.SpaceFile} {

@@ -47,7 +47,6 @@ func TestAnErrorInTheSettingsHasItsLineAndARemedy(t *testing.T) {
 		"like: a\nlike: b":               "2:1: cannot read this YAML",
 		"ignore: !keep this":             "1:1: ignore: a list is expected",
 		"train: fit\n1: a":               "2:1: 1: unknown key",
-		"\xff\xfea\x00:\x00 \x00":        "1:1: the document is not UTF-8",
 	} {
 		if _, err := settingsOf(text); err == nil || !strings.HasPrefix(err.Error(), "hone.yaml:"+want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)

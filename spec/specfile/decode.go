@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/goccy/go-yaml"
 
@@ -27,9 +26,6 @@ import (
 // its work: do not pass it a document from the network.
 func Decode[T any](doc []byte) (decoded T, _ error) {
 	cause := unmarshal(doc, &decoded)
-	if cause != nil && !utf8.Valid(doc) {
-		return decoded, errorAt(documentStart, invalid.Errorf("", "the document is not UTF-8").WithRemedy("save it as UTF-8"))
-	}
 
 	var root any
 	syntaxErr := yaml.Unmarshal(withLineFeeds(doc), &root)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/spec"
 )
 
@@ -29,7 +30,7 @@ func Read(path string) ([]byte, error) {
 
 // ReadFrom returns the text of a document. path is for errors.
 func ReadFrom(r io.Reader, path string) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
+	text, err := io.ReadAll(io.LimitReader(usertext.NewReader(r), maxBytes+1))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}

@@ -70,7 +70,6 @@ func TestTablesAsSpreadsheetsSaveThem(t *testing.T) {
 	r := labelRequest([]string{"1", "größe", "None", "NA"}, "007", "é.png", "c", "1e3", "01", "001")
 	for name, c := range map[string]struct{ text, want string }{
 		"a byte order mark":  {"\ufeffexample,label\r\n'007,1\r\né.png,größe\r\n", "007=1|é.png=größe"},
-		"Windows-1252":       {"example;label\r\n\xe9.png;gr\xf6\xdfe\r\n", "é.png=größe"},
 		"UTF-16":             {inUTF16("example\tlabel\r\né.png\tgröße\r\n"), "é.png=größe"},
 		"decomposed accents": {"example,label\ne\u0301.png,1\n", "é.png=1"},
 		"blank cells":        {"example,label\n007,\nc,1\né.png, \n,\n", "c=1"},

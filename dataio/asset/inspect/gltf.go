@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hone/internal/lists"
+	"hone/internal/usertext"
 )
 
 // gltf is the part of a glTF 2.0 document that locates its geometry and its other files.
@@ -92,8 +93,9 @@ func openGLTF(f *file) error {
 		return err
 	}
 
+	text, _ = usertext.Decode(text) // a name in another encoding does not change the geometry
 	var g gltf
-	if err := json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &g); err != nil {
+	if err := json.Unmarshal(text, &g); err != nil {
 		return err
 	}
 	if !strings.HasPrefix(g.Asset.Version, "2.") {

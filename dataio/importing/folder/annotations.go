@@ -10,11 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/loop"
 	"hone/media/annotation"
 )
@@ -194,22 +192,25 @@ func (s *Search) mainFiles() ([]string, error) {
 	return mainFiles(s.Paths, s.Levels)
 }
 
-// ReadText returns a file as UTF-8, also if it has a byte order mark or is UTF-16.
+// ReadText returns the text of a file. After [usertext.ErrEncoding], the text still shows the file's format.
 func ReadText(files fs.FS, file string) (string, error) {
 	content, err := fs.ReadFile(files, file)
 	if err != nil {
 		return "", err
 	}
-	content, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), content)
-	return string(content), err
+	text, err := usertext.Decode(content)
+	if err != nil {
+		return string(text), fmt.Errorf("%s: %w", file, err)
+	}
+	return string(text), nil
 }
 
 func readJSON(files fs.FS, file string, into any) error {
 	text, err := ReadText(files, file)
-	if err == nil {
-		err = json.Unmarshal([]byte(text), into)
-	}
 	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal([]byte(text), into); err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	return nil
@@ -256,7 +257,7 @@ func (s *Search) labelFiles(fileType string, isLabel func(head string) bool) (fi
 		n, _ := f.Read(head)
 		_ = f.Close()
 
-		text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), head[:n])
+		text, _ := usertext.Decode(head[:n]) // reading the labels reports a wrong encoding
 		if text = bytes.TrimSpace(text); len(text) > 0 {
 			tried[path.Dir(file)]++
 			if isLabel(string(text)) {
@@ -338,7 +339,7 @@ func (s *Search) readPerImage(
 	for _, image := range lists.SortedKeys(labels) {
 		file := labels[image]
 		text, err := ReadText(s.Files, file)
-		if err != nil {
+		if err != nil && !isLeftToXML(file, err) {
 			return nil, err
 		}
 		label, err := parse(text)

@@ -2,12 +2,14 @@ package folder
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/media/annotation"
 )
 
@@ -124,8 +126,11 @@ func (s *Search) pairTables(tables []string) (map[string]string, error) {
 }
 
 func (s *Search) readBoxRows(file string) (boxes []boxRow, namesImages bool, _ error) {
-	text, _, err := s.tableText(file)
+	text, err := s.tableText(file)
 	header := findBoxHeader(text)
+	if header == nil && errors.Is(err, usertext.ErrEncoding) { // any other table may have any encoding
+		return nil, false, nil
+	}
 	if err != nil || header == nil {
 		return nil, false, err
 	}

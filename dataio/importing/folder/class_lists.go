@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/media/annotation"
@@ -78,15 +79,16 @@ func (s *Search) readClassLists(files []string) (found []classList, _ error) {
 		if info, err := fs.Stat(s.Files, file); err != nil || info.Size() > maxBytes {
 			continue
 		}
-		text, err := ReadText(s.Files, file)
-		if err != nil {
-			return nil, err
-		}
+		text, readErr := ReadText(s.Files, file)
 		names, err := parseYOLONames(file, text)
-		if err != nil {
+		hasClasses := names != nil && len(names.Names) > 0 && strings.TrimSpace(text) != ""
+		if !hasClasses && errors.Is(readErr, usertext.ErrEncoding) { // any other YAML file may have any encoding
+			readErr = nil
+		}
+		if err := cmp.Or(readErr, err); err != nil {
 			return nil, err
 		}
-		if names != nil && len(names.Names) > 0 && strings.TrimSpace(text) != "" {
+		if hasClasses {
 			found = append(found, classList{file, names})
 		}
 	}

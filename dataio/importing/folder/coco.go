@@ -12,11 +12,9 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/loop"
 )
 
@@ -35,8 +33,7 @@ const (
 
 // visitFields calls visit for each field of the JSON object in r. If visit does not consume the value, it is skipped.
 func visitFields(r io.Reader, visit func(key string, d *json.Decoder) error) error {
-	// Windows tools write a byte-order mark, and PowerShell writes UTF-16.
-	d := json.NewDecoder(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
+	d := json.NewDecoder(r)
 	d.UseNumber()
 	if start, err := d.Token(); err != nil || start != json.Delim('{') {
 		return errors.Join(err, errors.New("it is not a JSON object"))
@@ -88,7 +85,7 @@ func visitElements(d *json.Decoder, visit func(json.RawMessage) error) error {
 func IsCOCO(r io.Reader) bool {
 	found := 0
 	errFound := errors.New("enough") // stops the scan at the start of the second array
-	err := visitFields(r, func(key string, d *json.Decoder) error {
+	err := visitFields(usertext.Unchecked(r), func(key string, d *json.Decoder) error {
 		if key != cocoImages && key != cocoAnnotations {
 			return nil
 		}
@@ -171,7 +168,7 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 	c := &COCO{byImage: map[string][]json.RawMessage{}, categories: map[string]*category{}}
 	used := make(map[string]int) // number of annotations per category
 	longBoxes := 0               // boxes with more than x, y, width and height: probably rotated ones, with an angle
-	err := visitFields(r, func(key string, d *json.Decoder) error {
+	err := visitFields(usertext.NewReader(r), func(key string, d *json.Decoder) error {
 		switch key {
 		case cocoImages:
 			return d.Decode(&c.images)

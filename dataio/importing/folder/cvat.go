@@ -42,7 +42,7 @@ func readCVAT(s *Search) (*Annotations, error) {
 
 func (c *collector) readCVATFile(file string) error {
 	text, err := ReadText(c.search.Files, file)
-	if err != nil {
+	if err != nil && !isLeftToXML(file, err) {
 		return err
 	}
 	var content struct {

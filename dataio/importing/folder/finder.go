@@ -6,10 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/media/imagefile"
 )
 
@@ -96,7 +94,7 @@ func (s *Search) filesWithHead(isLabel func(head string) bool, types ...string) 
 		}
 		defer f.Close()
 
-		head, _ := io.ReadAll(transform.NewReader(io.LimitReader(f, headSize), unicode.BOMOverride(transform.Nop)))
+		head, _ := io.ReadAll(usertext.Unchecked(io.LimitReader(f, headSize)))
 		return isLabel(string(head))
 	})
 }

@@ -55,7 +55,7 @@ func readHuggingFace(s *Search) (*Annotations, error) {
 var objectsColumn = regexp.MustCompile(`(?s)\bobjects\b.*[^\\]["']bbox(es)?["']+\s*:|[^\\]"objects"\s*:\s*\[\s*\]`)
 
 func (s *Search) readMetadata(file string) (boxes []boxRow, _ error) {
-	text, _, err := s.tableText(file)
+	text, err := s.tableText(file)
 	if err != nil {
 		return nil, err
 	}

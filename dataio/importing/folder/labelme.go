@@ -41,7 +41,7 @@ func (c *collector) readLabelMeFile(file string) error {
 		ImagePath               string
 		ImageWidth, ImageHeight float64
 	}
-	text, _, err := c.search.tableText(file)
+	text, err := c.search.tableText(file)
 	if err := cmp.Or(err, json.Unmarshal([]byte(text), &content)); err != nil {
 		return err
 	}

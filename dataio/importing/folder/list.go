@@ -14,8 +14,8 @@ import (
 
 // LabelList is the content of some lists.
 type LabelList struct {
-	// Files has the paths of the lists, and NotUnicode those of them that were read as Windows-1252.
-	Files, NotUnicode []string
+	// Files has the paths of the lists.
+	Files []string
 	// Labels has the label of each listed file. It may be blank.
 	Labels  map[string]string
 	LeftOut Omissions
@@ -31,9 +31,9 @@ func (s *Search) ReadLists(files []string, kind string) (*LabelList, error) {
 
 	f := s.newFinder()
 	for _, file := range files {
-		text, isUnicode, err := s.tableText(file)
+		text, err := s.tableText(file)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 		t := &listTable{path: file, finder: f}
 		if err := t.split(text); err != nil {
@@ -47,9 +47,6 @@ func (s *Search) ReadLists(files []string, kind string) (*LabelList, error) {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 		found.Files = append(found.Files, file)
-		if !isUnicode {
-			found.NotUnicode = append(found.NotUnicode, file)
-		}
 	}
 	return found, nil
 }

@@ -31,7 +31,7 @@ func TestAListGivesEachFileItsText(t *testing.T) {
 		"LJSpeech's bars":            {"l.csv", "0|\"a,\" b\n1|\"c", `"a," b|"c`},
 		"a CSV writer's tabs":        {"l.tsv", "0.png\t\"a \"\"b\"\"\"\n1.png\tc", `a "b"|c`},
 		"a line break":               {"l.csv", "0.png,\"a\nb\"\n1.png,c", "a\nb|c"},
-		"a title and an index":       {"l.csv", "Words\n;label;text;file\n1;x;\xe9;0.png\n0;y;b;1.png", "é|b"},
+		"a title and an index":       {"l.csv", "Words\n;label;text;file\n1;x;é;0.png\n0;y;b;1.png", "é|b"},
 		"Windows paths":              {"l.txt", "C:\\my data\\0.png a\nC:\\my data\\1.png b", "a|b"},
 		"JSON lines":                 {"l.jsonl", `{"file_name": "0.png", "x": "a\tb"}` + "\n" + `{"x": 1.50, "file_name": "1.png"}`, "a\tb|1.50"},
 	} {

@@ -84,9 +84,6 @@ func ReadOutput(s *Search, patterns map[string]string) (*Output, error) {
 		out.LeftOut = annotations.LeftOut
 		maps.Copy(isRead, annotations.Files)
 		objects = out.objectsByImage(s, annotations)
-		if annotations.Format != FormatCOCO && annotations.Notes != nil {
-			out.Warnings["encoding"] = annotations.Notes[0]
-		}
 	}
 
 	mains, err := s.sampleFiles(objects)

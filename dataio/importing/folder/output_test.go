@@ -248,7 +248,6 @@ func TestWhatNoSampleGetsIsReported(t *testing.T) {
 		"an image that a list lacks": {"0.png 1.png", "l.txt", "[1.png] [] []", map[string]string{"l.txt": "0.png a"}},
 		"a list that is not named":   {"0.png", "", "[] [l.jsonl] []", map[string]string{"l.jsonl": `{"file": "0.png", "a": 1}`}},
 		"a point":                    {"0.png", "", `(1), such as the point "tip"`, map[string]string{"0.json": labelMeFile(labelMeNut + "," + point)}},
-		"a class in GBK":             {"0.png", "", "is not UTF-8", map[string]string{"0.json": strings.Replace(labelMeFile(labelMeNut), "nut", "\xc2\xdd", 1)}},
 		"an image without a row":     {"0.png", "", "to have no objects", map[string]string{"a.csv": "file,label,x1,y1,x2,y2"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -30,7 +30,6 @@ func (c *collector) addPoints(d *drawing, p point, coordinates []float64) {
 		c.add(d, shape{}, p.name, p.where)
 		return
 	}
-	c.noteClass(p.name)
 	for pair := range slices.Chunk(coordinates, 2) {
 		p.x = pair[0]
 		p.y = pair[1]

@@ -48,7 +48,7 @@ func (s *Search) ReadRows(files []string, hasBoxes bool) *ImageRows {
 	byFile := map[string][][]tabletext.Member{}
 	for _, file := range files {
 		t := &listTable{path: file, finder: f}
-		text, _, err := s.tableText(file)
+		text, err := s.tableText(file)
 		if err != nil || t.split(text) != nil || len(t.rows) == 0 || t.mayNameNoFiles() {
 			continue // the caller reports it as unused
 		}

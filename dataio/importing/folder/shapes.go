@@ -6,7 +6,6 @@ import (
 	"image"
 	"math"
 	"slices"
-	"unicode/utf8"
 
 	"hone/internal/lists"
 	"hone/media/imagefile"
@@ -169,8 +168,6 @@ type collector struct {
 	// drawings has those of all files, and latest the last one of each image.
 	drawings []*drawing
 	latest   map[string]*drawing
-	// nonASCII is such a class of the current file, or "".
-	nonASCII string
 }
 
 // collect calls read for each label file. It returns nil if there is none.
@@ -188,27 +185,9 @@ func (s *Search) collect(files []string, read func(c *collector, file string) er
 		if err := read(c, file); err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		c.checkEncoding(file)
 	}
 	c.placePoints()
 	return c.finish()
-}
-
-// checkEncoding notes the first file whose classes may be garbled. XML states its encoding.
-func (c *collector) checkEncoding(file string) {
-	if c.nonASCII != "" && c.found.Notes == nil && Type(file) != "xml" {
-		if _, isUnicode, _ := c.search.tableText(file); !isUnicode { // it has just been read
-			c.found.Notes = []string{fmt.Sprintf("%s is not UTF-8, and is read as Windows-1252, which gives the "+
-				"class %q. If that is wrong, convert the label files to UTF-8.", file, c.nonASCII)}
-		}
-	}
-	c.nonASCII = ""
-}
-
-func (c *collector) noteClass(class string) {
-	if len(class) != utf8.RuneCountInString(class) {
-		c.nonASCII = class
-	}
 }
 
 // open returns the drawing of an image, which a label file calls name. If image is "", the drawing is left out.
@@ -238,7 +217,6 @@ func (c *collector) add(d *drawing, s shape, class, where string) {
 		c.found.LeftOut.Add("shapes without a class", where)
 		d.hasUnusable = true
 	default:
-		c.noteClass(class)
 		s.Category = class
 		d.addPart(s)
 	}

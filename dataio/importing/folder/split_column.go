@@ -19,7 +19,7 @@ func (s *Search) SplitTables() []string {
 // ReadSplitColumn returns that column's value for each file that a table names, in lower case.
 func (s *Search) ReadSplitColumn(table string) map[string]string {
 	t := &listTable{path: table, finder: s.newFinder()}
-	text, _, _ := s.tableText(table) // reading its labels reports both errors
+	text, _ := s.tableText(table) // reading its labels reports both errors
 	_ = t.split(text)
 	header, rows := t.cutHeader()
 	column, _ := header.column("split", slices.Collect(slices.Chunk(splitHeadings, 1))...) // -1 gives empty cells

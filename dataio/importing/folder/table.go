@@ -1,10 +1,9 @@
 package folder
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"hone/dataio/tabletext"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 )
 
 // This file splits the text of a list or a table into rows, as programs, people and spreadsheets save it.
@@ -86,12 +86,11 @@ func heading(cell string) string {
 	return strings.Join(strings.FieldsFunc(strings.ToLower(cell), isPunctuation), "")
 }
 
-// tableText returns a file as UTF-8 with line feeds. A file that is not Unicode is read as Windows-1252.
-func (s *Search) tableText(file string) (text string, isUnicode bool, _ error) {
-	content, err := fs.ReadFile(s.Files, file)
-	decoder := tabletext.NewText(bytes.NewReader(content))
-	content, _ = io.ReadAll(decoder) // reading from memory cannot fail
-	return string(content), decoder.Notes(file) == nil, err
+// tableText returns the text of a file with line feeds as its only line endings. The caller adds the file to an error.
+func (s *Search) tableText(file string) (string, error) {
+	content, readErr := fs.ReadFile(s.Files, file)
+	text, err := usertext.Decode(content)
+	return strings.Join(splitLines(string(text)), "\n"), cmp.Or(readErr, err)
 }
 
 // csvRows splits a text whose cells may be quoted. Spaces after a separator other than a tab belong to it.

@@ -114,8 +114,6 @@ func (t *Texts) fromLists(s *Search, files []string, kind string) (map[string]st
 	switch {
 	case err != nil:
 		return nil, err
-	case len(list.NotUnicode) > 0:
-		return nil, fmt.Errorf("%s is not UTF-8: have the generator write that encoding", list.NotUnicode[0])
 	case len(list.LeftOut) > 0:
 		return nil, fmt.Errorf("it has %s: give each row the path of a file of this call", list.LeftOut)
 	}

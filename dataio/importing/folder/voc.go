@@ -2,14 +2,16 @@ package folder
 
 import (
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
 	"strconv"
 	"strings"
 
-	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/net/html/charset"
+
+	"hone/internal/usertext"
 )
 
 // vocRoot matches the root element of a Pascal VOC file.
@@ -64,11 +66,12 @@ func decodeCharset(name string, input io.Reader) (io.Reader, error) {
 	if strings.HasPrefix(strings.ToLower(name), "utf") {
 		return input, nil
 	}
-	encoding, err := htmlindex.Get(name)
-	if err != nil {
-		encoding = charmap.Windows1252
-	}
-	return encoding.NewDecoder().Reader(input), nil
+	return charset.NewReaderLabel(name, input)
+}
+
+// isLeftToXML reports whether an error of [ReadText] is for the parser of XML to judge, by the declared encoding.
+func isLeftToXML(file string, err error) bool {
+	return Type(file) == "xml" && errors.Is(err, usertext.ErrEncoding)
 }
 
 func parseNumbers(words []string) (numbers []float64, ok bool) {

@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/usertext"
 	"hone/media/annotation"
 	"hone/media/imagefile"
 	"hone/spec/spelling"
@@ -22,15 +23,18 @@ func isYAML(file string) bool { return Type(file) == "yaml" || Type(file) == "ym
 
 // ReadYOLONames reads a file with a class on each line, or a YAML file. It returns nil if that has no key names.
 func ReadYOLONames(file string) (*annotation.YOLOLabel, error) {
-	text, err := os.ReadFile(file)
+	content, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
+	}
+	text, err := usertext.Decode(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return parseYOLONames(file, string(text))
 }
 
 func parseYOLONames(file, text string) (*annotation.YOLOLabel, error) {
-	text = strings.TrimPrefix(text, "\ufeff") // a byte order mark
 	if isYAML(file) {
 		return parseYOLOData(file, []byte(text))
 	}

@@ -12,6 +12,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/usertext"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/spec"
@@ -31,7 +32,8 @@ func IsList(path string, head []byte) bool {
 		return false
 	}
 
-	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\xEF\xBB\xBF"))) // a byte order mark
+	text, _ := usertext.Decode(head) // reading the whole file reports a wrong encoding
+	text = bytes.TrimSpace(text)
 	if len(text) == 0 {
 		return true // the list parser reports that it is empty
 	}
