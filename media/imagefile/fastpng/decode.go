@@ -3,12 +3,16 @@ package fastpng
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"hash/adler32"
 	"hash/crc32"
 	"image"
 	"image/png"
+	"io"
 	"slices"
 	"sync"
+
+	"github.com/klauspost/compress/flate"
 )
 
 // Decode returns the image that image/png would return.
@@ -25,11 +29,12 @@ func (f *File) Decode() (image.Image, error) {
 
 // decoder holds the buffers that are reused between images.
 type decoder struct {
-	stream []byte // the concatenated IDAT chunks
-	inflater
+	stream   []byte // the concatenated IDAT chunks
+	source   bytes.Reader
+	inflater io.ReadCloser
 }
 
-var decoders = sync.Pool{New: func() any { return new(decoder) }}
+var decoders = sync.Pool{New: func() any { return &decoder{inflater: flate.NewReader(nil)} }}
 
 // maxPooled is the size of the largest buffer that is kept for reuse.
 const maxPooled = 16 << 20
@@ -60,9 +65,9 @@ func (f *File) decodeCommon() image.Image {
 	if f.colour == rgb {
 		stride = size / 3 * 4
 	}
-	buffer := make([]byte, max(stride, 1+size)*f.Height+slack)
+	buffer := make([]byte, max(stride, 1+size)*f.Height)
 	pix := buffer[:stride*f.Height]
-	filtered := buffer[len(buffer)-slack-(1+size)*f.Height:]
+	filtered := buffer[len(buffer)-(1+size)*f.Height:]
 	if !d.decompress(filtered) {
 		return nil
 	}
@@ -90,17 +95,26 @@ func (f *File) decodeCommon() image.Image {
 	return f.imageOf(pix, stride)
 }
 
-// decompress fills out, up to its slack. The DEFLATE stream must end there, and be followed only by its checksum.
+// decompress fills out. The DEFLATE stream must end there, and be followed only by its checksum.
 func (d *decoder) decompress(out []byte) bool {
 	const headerBytes, checksumBytes = 2, 4
 	end := len(d.stream) - checksumBytes
-	checksum := binary.BigEndian.Uint32(d.stream[end:])
-	return d.inflate(out, d.stream[headerBytes:end+slack]) && adler32.Checksum(out[:len(out)-slack]) == checksum
+	d.source.Reset(d.stream[headerBytes:end])
+	if err := d.inflater.(flate.Resetter).Reset(&d.source, nil); err != nil {
+		return false
+	}
+	if _, err := io.ReadFull(d.inflater, out); err != nil {
+		return false
+	}
+
+	surplus, err := d.inflater.Read(make([]byte, 1))
+	hasEnded := surplus == 0 && errors.Is(err, io.EOF) && d.source.Len() == 0
+	return hasEnded && adler32.Checksum(out) == binary.BigEndian.Uint32(d.stream[end:])
 }
 
 // open verifies the chunks and the zlib header, and collects the image data.
 func (d *decoder) open(f *File) bool {
-	d.stream = slices.Grow(d.stream[:0], f.compressed+slack)
+	d.stream = slices.Grow(d.stream[:0], f.compressed)
 	chunkIndex := 0
 	lastData := 0 // the index of the latest IDAT chunk
 	for c := range f.chunks() {

@@ -4,8 +4,7 @@
 //
 // [Parse] checks a file's structure without decompressing it. [File.Decode] decodes non-interlaced grey, RGB and RGBA
 // images of 8 or 16 bits itself, and passes every other file to image/png. Either way the result has the type
-// and the pixels that image/png returns. The package has its own inflater, which works on whole buffers;
-// BenchmarkInflate compares it with a library's.
+// and the pixels that image/png returns.
 //
 // # Failures
 //
