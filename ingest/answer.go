@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"hone/dataio/outcomes"
 	"hone/internal/humanize"
@@ -41,27 +42,22 @@ func (b *builder) setClassNumber(index int, v float64) {
 	}
 }
 
-// readClass reads a label or prediction from JSON.
-func readClass(c *scanner, b *builder, index int) error {
-	switch first := c.peek(); first {
+// setJSONClass sets a label or a prediction.
+func (b *builder) setJSONClass(index int, value jsontext.Value) {
+	switch value.Kind() {
 	case '"':
-		return readText(c, b, index)
+		b.setJSONText(index, value)
 	case '[', '{':
-		return b.wrongType(c, b.columns[index].Name, "one class (a string, a number or a boolean)")
+		b.rejectType(b.columns[index].Name, value, "one class (a string, a number or a boolean)")
 	case 't', 'f':
-		word := strconv.FormatBool(first == 't')
-		b.setString(index, word)
-		return c.literal(word)
+		b.setString(index, string(value))
+	default:
+		if number := numberOf(value); math.Abs(number) < 1<<53 { // up to here a float64 holds every integer
+			b.setClassNumber(index, number)
+		} else { // a float64 would merge neighbouring IDs
+			b.setString(index, string(value))
+		}
 	}
-
-	start := c.pos
-	v, err := c.number()
-	if math.Abs(v) < 1<<53 { // up to here a float64 holds every integer
-		b.setClassNumber(index, v)
-	} else { // a float64 would merge neighbouring IDs
-		b.setString(index, string(c.data[start:c.pos]))
-	}
-	return err
 }
 
 // completeAnswers fills in what the rows' labels, predictions and objects imply. It runs once the rows have their

@@ -15,6 +15,7 @@ func decodeList(r io.Reader, b *builder) error {
 		return listError(err, "expected a list of rows: [{...}, {...}]")
 	}
 
+	var rows rowDecoder
 	for row := 1; decoder.More(); row++ {
 		var text json.RawMessage
 		err := decoder.Decode(&text)
@@ -26,15 +27,8 @@ func decodeList(r io.Reader, b *builder) error {
 		}
 
 		limit.start = decoder.InputOffset()
-		if err := b.begin(row); err != nil {
+		if err := b.addJSONRow(&rows, text, row); err != nil {
 			return err
-		}
-		isRow, err := readRow(&scanner{data: text}, b)
-		if err != nil {
-			return malformedf(location(row, ""), "%s", err)
-		}
-		if isRow {
-			b.end()
 		}
 	}
 

@@ -2,11 +2,13 @@ package ingest
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"sync"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"hone/loop"
 	"hone/loop/space"
@@ -30,6 +32,7 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 	}()
 
 	var long []byte
+	var decoder rowDecoder
 	for line := 1; ; line++ {
 		text, err := lines.ReadSlice('\n')
 		if errors.Is(err, bufio.ErrBufferFull) {
@@ -49,18 +52,9 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 			return err
 		}
 
-		c := scanner{data: text}
-		c.skipSpace()
-		if c.pos < len(c.data) { // the line is not blank
-			if err := b.begin(line); err != nil {
+		if len(bytes.TrimLeft(text, jsonSpace)) > 0 {
+			if err := b.addJSONRow(&decoder, text, line); err != nil {
 				return err
-			}
-			isRow, err := readRow(&c, b)
-			if err != nil {
-				return malformedf(location(line, ""), "%s", err)
-			}
-			if isRow {
-				b.end()
 			}
 		}
 
@@ -70,88 +64,78 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 	}
 }
 
-// readRow reads a line's object into the draft. Invalid JSON is returned as an error and aborts the post. Valid JSON
-// that is not a valid row is recorded as a validation error. isRow is false if the line is not an object.
+// addJSONRow adds the object of a line. Invalid JSON is returned as an error and aborts the post. Valid JSON that is not
+// a valid row is recorded as a validation error.
 //
 // The draft is the builder's current row. Its row fields are the built-in columns, such as example and correct.
-func readRow(c *scanner, b *builder) (isRow bool, err error) {
-	if c.peek() != '{' {
-		if err := c.skip(0); err != nil {
-			return false, err
-		}
-		b.addError("", nil, "a row is an object")
-		return false, c.expectEnd()
-	}
-
-	hasNext, err := c.open('{', '}')
-	for ; hasNext && err == nil; hasNext, err = c.more('}') {
-		if err := readMember(c, b); err != nil {
-			return false, err
-		}
-	}
-
-	if err != nil {
-		return false, err
-	}
-	return true, c.expectEnd()
-}
-
-// readMember reads one key of a row, and its value. The key names a row field, a metric or a factor. An entry of
-// fieldSetAt or metricSetAt that equals the current row's number reveals a duplicate key.
-func readMember(c *scanner, b *builder) error {
-	key, err := c.str()
-	if err != nil {
+func (b *builder) addJSONRow(d *rowDecoder, text []byte, line int) error {
+	if err := b.begin(line); err != nil {
 		return err
 	}
+	d.begin(text)
 
+	var err error
+	isObject := d.PeekKind() == '{'
+	if isObject {
+		err = d.readObject(func(key []byte) error { return b.readMember(d, key) })
+	} else {
+		err = d.SkipValue()
+	}
+	if err == nil {
+		err = d.expectEnd()
+	}
+
+	switch {
+	case err != nil:
+		return malformedf(location(line, ""), "%s", d.explain(err))
+	case isObject:
+		b.end()
+	default:
+		b.addError("", nil, "a row is an object")
+	}
+	return nil
+}
+
+// readMember reads the value of one key of a row. The key names a row field, a metric or a factor. An entry of
+// fieldSetAt or metricSetAt that equals the current row's number reveals a duplicate key.
+func (b *builder) readMember(d *rowDecoder, key []byte) error {
 	if index, ok := b.fields[string(key)]; ok {
 		if b.fieldSetAt[index] == b.rowNumber {
 			return fmt.Errorf("duplicate field %s", quote(string(key)))
 		}
-
 		b.fieldSetAt[index] = b.rowNumber
-		if err := c.expect(':'); err != nil {
-			return err
+
+		if index == b.scenarioIndex && d.PeekKind() == '{' {
+			return d.readObject(func(factor []byte) error { return b.readScenarioMember(d, factor) })
 		}
-		return readField(c, b, index)
+		value, err := d.ReadValue()
+		if err == nil {
+			b.setJSONField(index, value)
+		}
+		return err
 	}
 
 	if index, ok := b.metricSet.indexOf[string(key)]; ok {
 		if b.metricSetAt[index] == b.rowNumber {
 			return fmt.Errorf("duplicate metric %q", b.metricSet.all[index].Name)
 		}
-
 		b.metricSetAt[index] = b.rowNumber
-		if err := c.expect(':'); err != nil {
-			return err
+
+		value, err := d.ReadValue()
+		if err == nil {
+			b.setJSONMetric(index, value)
 		}
-		return readMetric(c, b, index)
-	}
-
-	// Any other key is a factor or a validation error. The message is built only if it will be listed.
-	f, isFactor := b.factors[string(key)]
-	if !isFactor && b.invalidateAndCanList() {
-		name := string(key)
-		b.addError(shortName(name), nil, "%s", b.unknownColumn(name, b.fieldNames()))
-	}
-
-	if err := c.expect(':'); err != nil {
 		return err
 	}
 
-	if isFactor { // a flat row, with factors outside the scenario object
-		return b.readFactor(c, f)
+	if f, isFactor := b.factors[string(key)]; isFactor { // a flat row, with factors outside the scenario object
+		return b.readFactor(d, f)
 	}
-	return c.skip(0)
-}
-
-// expectEnd returns an error if data follows the row.
-func (c *scanner) expectEnd() error {
-	c.skipSpace()
-	if c.pos < len(c.data) {
-		return c.syntaxError("the end of the line")
+	if b.invalidateAndCanList() { // the message is built only if it will be listed
+		name := string(key)
+		b.addError(shortName(name), nil, "%s", b.unknownColumn(name, b.fieldNames()))
 	}
-	return nil
+	return d.SkipValue()
 }
 
 // shortName truncates a name from the client for use in a message.
@@ -160,16 +144,18 @@ func shortName(name string) string {
 	return name[:min(len(name), maxBytes)]
 }
 
-// readField reads the value of a row field.
-func readField(c *scanner, b *builder, index int) error {
-	if c.peek() == 'n' { // null is the same as omitting the field
-		return c.literal("null")
-	}
-	if index == b.scenarioIndex {
-		return readScenario(c, b)
-	}
-	if b.isClass(index) {
-		return readClass(c, b, index)
+// setJSONField sets a row field.
+func (b *builder) setJSONField(index int, value jsontext.Value) {
+	kind := value.Kind()
+	switch {
+	case kind == 'n': // null is the same as omitting the field
+		return
+	case index == b.scenarioIndex:
+		b.rejectType(scenarioColumn, value, `an object such as {"light":"low"}`)
+		return
+	case b.isClass(index):
+		b.setJSONClass(index, value)
+		return
 	}
 
 	column := &b.columns[index]
@@ -177,171 +163,112 @@ func readField(c *scanner, b *builder, index int) error {
 	switch column.Type {
 	case loop.OutcomeTruth:
 		raw.Known = true // even if the type is wrong, so that correct is not also reported as missing
-		switch c.peek() {
-		case 't':
-			raw.Truth = true
-			return c.literal("true")
-		case 'f':
-			return c.literal("false")
+		raw.Truth = kind == 't'
+		if kind != 't' && kind != 'f' {
+			b.rejectType(column.Name, value, "true or false")
 		}
-		return b.wrongType(c, column.Name, "true or false")
 	case loop.OutcomeNumber, loop.OutcomeExact, loop.OutcomeWhole:
-		if !c.atNumber() {
-			return b.wrongType(c, column.Name, "a number")
+		if kind != '0' {
+			b.rejectType(column.Name, value, "a number")
+			return
 		}
-		v, err := c.number()
-		*raw = loop.OutcomeValue{Number: v, Known: true}
-		return err
+		*raw = loop.OutcomeValue{Number: numberOf(value), Known: true}
 	default:
-		return readText(c, b, index)
+		b.setJSONText(index, value)
 	}
 }
 
-// readMetric reads the value of a metric. null means that it was not measured.
-func readMetric(c *scanner, b *builder, index int) error {
-	if c.peek() == 'n' {
-		return c.literal("null")
-	}
-	if !c.atNumber() {
+// setJSONMetric sets a metric. null means that it was not measured.
+func (b *builder) setJSONMetric(index int, value jsontext.Value) {
+	switch value.Kind() {
+	case 'n':
+	case '0':
+		b.setMetric(index, numberOf(value))
+	default:
 		b.draft.hasThresholdMetric = true // so that correct is not also reported as missing
-		return b.wrongType(c, b.metricSet.all[index].Name, "a number")
+		b.rejectType(b.metricSet.all[index].Name, value, "a number")
 	}
-
-	v, err := c.number()
-	if err == nil {
-		b.setMetric(index, v)
-	}
-	return err
 }
 
-// atNumber reports whether the next value can only be a number: it does not start like a string, literal, object or
-// array.
-func (c *scanner) atNumber() bool {
-	switch c.peek() {
-	case '"', '{', '[', 't', 'f', 'n':
-		return false
-	}
-	return true
+// rejectType records that a value has the wrong type for its column.
+func (b *builder) rejectType(column string, value jsontext.Value, wanted string) {
+	b.addError(column, string(value), "%s is not %s", shortName(string(value)), wanted)
 }
 
-// wrongType skips a value and records that it has the wrong type for the column.
-func (b *builder) wrongType(c *scanner, column, wanted string) error {
-	start := c.pos
-	if err := c.skip(0); err != nil {
-		return err
-	}
-	b.addError(column, string(c.data[start:c.pos]), "%s is not %s", shortName(string(c.data[start:c.pos])), wanted)
-	return nil
-}
-
-// readText reads the value of a text field. It reuses the previous row's string if that is equal.
-func readText(c *scanner, b *builder, index int) error {
+// setJSONText sets a text field. It reuses the previous row's string if that is equal.
+func (b *builder) setJSONText(index int, value jsontext.Value) {
 	column := b.columns[index].Name
-	if c.peek() != '"' {
-		return b.wrongType(c, column, "a string")
+	if value.Kind() != '"' {
+		b.rejectType(column, value, "a string")
+		return
 	}
 
-	text, err := c.str()
-	if err != nil {
-		return err
-	}
+	text := unquote(value)
 	if len(text) == 0 {
 		b.addError(column, "", "empty (leave it out where there is none)")
 	}
-
 	if last := b.lastStrings[index]; last == string(text) { // does not allocate
 		b.setString(index, last)
 	} else {
 		b.setString(index, string(text))
 	}
-	return nil
 }
 
-// readScenario reads the values of factors: a level's name, a number, "absent",
-// or null for unknown.
-func readScenario(c *scanner, b *builder) error {
-	if c.peek() != '{' {
-		return b.wrongType(c, scenarioColumn, `an object such as {"light":"low"}`)
+// readScenarioMember reads the value of one key of the scenario.
+func (b *builder) readScenarioMember(d *rowDecoder, key []byte) error {
+	if f, isFactor := b.factors[string(key)]; isFactor {
+		return b.readFactor(d, f)
 	}
-
-	hasNext, err := c.open('{', '}')
-	for ; hasNext && err == nil; hasNext, err = c.more('}') {
-		key, err := c.str()
-		if err != nil {
-			return err
-		}
-
-		f, isFactor := b.factors[string(key)]
-		if !isFactor && b.invalidateAndCanList() {
-			name := string(key)
-			b.addError(shortName(name), nil, "%s is not a factor of space %q%s",
-				quote(name), b.space.Name, suggest(name, b.factorNames))
-		}
-
-		if err := c.expect(':'); err != nil {
-			return err
-		}
-
-		if isFactor {
-			err = b.readFactor(c, f)
-		} else {
-			err = c.skip(1) // the argument is the value's depth of nesting
-		}
-		if err != nil {
-			return err
-		}
+	if b.invalidateAndCanList() {
+		name := string(key)
+		b.addError(shortName(name), nil, "%s is not a factor of space %q%s",
+			quote(name), b.space.Name, suggest(name, b.factorNames))
 	}
-
-	return err
+	return d.SkipValue()
 }
 
 // readFactor reads a factor's value, inside or outside the scenario object.
-func (b *builder) readFactor(c *scanner, f int) error {
+func (b *builder) readFactor(d *rowDecoder, f int) error {
 	// Only a factor named label may occur twice, as in {"scenario":{"label":"cat"},"label":"cat","prediction":"dog"}.
 	if b.factorSetAt[f] == b.rowNumber && b.factorNames[f] != labelColumn {
 		return fmt.Errorf("duplicate factor %q", b.factorNames[f])
 	}
 	b.factorSetAt[f] = b.rowNumber
 
+	value, err := d.ReadValue()
+	if err != nil {
+		return err
+	}
+
 	// If the factor has a level already, it is that label, and its two values must agree.
 	before := b.draft.codes[f]
-	err := readFactorValue(c, b, f)
+	b.setJSONFactor(f, value)
 	if before != space.Unknown && before != b.draft.codes[f] {
 		b.addError(labelColumn, nil, "the row and its scenario have different labels (leave one out)")
 	}
-	return err
+	return nil
 }
 
-// readFactorValue reads a level's name, a number, a boolean or null into factor f of the draft.
-func readFactorValue(c *scanner, b *builder, f int) error {
-	switch first := c.peek(); first {
+// setJSONFactor sets factor f of the draft to a level's name, a number or a boolean. null means that it is unknown.
+func (b *builder) setJSONFactor(f int, value jsontext.Value) {
+	switch kind := value.Kind(); kind {
 	case 'n':
-		return c.literal("null")
+		return
 	case 't', 'f':
-		value := first == 't'
-		// If the factor has no level for a boolean, the value is reported below as having the wrong type.
-		if b.setBool(f, value) {
-			return c.literal(strconv.FormatBool(value))
+		if b.setBool(f, kind == 't') { // otherwise the factor has no level for a boolean
+			return
 		}
 	case '"':
-		name, err := c.str()
-		if err != nil {
-			return err
-		}
+		name := unquote(value)
 		if code, ok := b.levels[f][string(name)]; ok { // does not allocate
 			b.draft.codes[f] = code
-			return nil
+		} else {
+			b.setLevel(f, string(name))
 		}
-		b.setLevel(f, string(name))
-		return nil
+		return
+	case '0':
+		b.setNumber(f, numberOf(value))
+		return
 	}
-
-	if c.atNumber() {
-		v, err := c.number()
-		if err == nil {
-			b.setNumber(f, v)
-		}
-		return err
-	}
-	return b.wrongType(c, b.factorNames[f], `a level's name, a number, "absent" or null`)
+	b.rejectType(b.factorNames[f], value, `a level's name, a number, "absent" or null`)
 }
