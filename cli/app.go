@@ -110,24 +110,16 @@ func CommandGroups() []CommandGroup {
 	}
 }
 
-// groupedHelpTemplate returns the library's help template with the commands listed by group, followed by their
-// aliases and the notes. The library's own categories are sorted alphabetically and indent commands further, which
-// breaks scripts that read the help.
+// groupedHelpTemplate returns the library's help template with the commands listed by group, followed by the notes.
+// The library's own categories are sorted alphabetically.
 func groupedHelpTemplate(groups []CommandGroup, notes ...string) string {
 	var sections []string
-	aliases := ""
 	for _, g := range groups {
 		section := "\n  " + g.Title + ":"
 		for _, c := range g.Commands {
 			section += fmt.Sprintf("\n   %-12s %s", c.Name, c.Usage)
-			for _, alias := range c.Aliases {
-				aliases += fmt.Sprintf("\n   %-12s alias of %s", alias, c.Name)
-			}
 		}
 		sections = append(sections, section)
-	}
-	if aliases != "" {
-		sections = append(sections, "\n  Aliases:"+aliases)
 	}
 
 	commands := strings.Join(append(sections, notes...), "\n")

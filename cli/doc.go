@@ -17,10 +17,9 @@
 //
 // # Conventions
 //
-// A command or flag has one documented name; the manual, the examples and completion use no other. hone --help lists
-// the commands that a newcomer needs. hone help all lists every command, and also the aliases, because scripts read it
-// to find out what a binary offers. -o is --output. A resource with show has list. An argument that can have only one
-// value is optional. tests/integration/conventions_test.go checks these rules.
+// A command or flag has one name, and a flag may also have a letter: -o is --output. hone --help lists the commands
+// that a newcomer needs, and hone help all lists every command. A resource with show has list. An argument that can
+// have only one value is optional. tests/integration/conventions_test.go checks these rules.
 //
 // Commands talk to a server only through package api, so a script can do anything that they can. Data goes to stdout,
 // everything else to stderr. docs/cli.md is generated from the commands' help by TestCLIPage in tests/integration.

@@ -14,8 +14,8 @@ import (
 )
 
 // reorderArgs rewrites a command line into the only order that the flag library accepts, `hone COMMAND ... FLAGS
-// -- ARGUMENTS`, so that users can put flags anywhere. It rejects unknown commands. If the line asks for help,
-// it also modifies app, so that the help lists each alias separately (see separateAliases).
+// -- ARGUMENTS`, so that users can put flags anywhere. It rejects unknown commands. For hone help all, it also
+// modifies app, so that the help lists every command.
 //
 // args[0] is the program's name. The slice args[:1:1] has no spare capacity, so appending to it leaves args intact.
 func reorderArgs(app *cli.App, args []string) ([]string, error) {
@@ -78,7 +78,6 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 	}
 
 	if slices.ContainsFunc(options, isHelp) {
-		app.Commands = separateAliases(app.Commands)
 		return append(path, "--help"), nil // the library would treat an argument as a help topic
 	}
 	if slices.Equal(path[1:], []string{"alert"}) {
@@ -96,21 +95,7 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 
 func isHelp(option string) bool { return option == "--help" || option == "-help" || option == "-h" }
 
-// separateAliases gives each alias of a command its own line in the help, after the commands. The library would print
-// it beside the documented name, as if the two were equal choices.
-func separateAliases(commands []*cli.Command) []*cli.Command {
-	var aliases []*cli.Command
-	for _, c := range commands {
-		for _, alias := range c.Aliases {
-			aliases = append(aliases, &cli.Command{Name: alias, Usage: "alias of " + c.Name})
-		}
-		c.Aliases = nil
-		c.Subcommands = separateAliases(c.Subcommands)
-	}
-	return append(commands, aliases...)
-}
-
-// FindCommand returns the command with the given name or alias, or nil.
+// FindCommand returns the command with the given name, or nil.
 func FindCommand(commands []*cli.Command, name string) *cli.Command {
 	command, _ := lists.First(commands, func(c *cli.Command) bool { return c.HasName(name) })
 	return command

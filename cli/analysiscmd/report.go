@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -36,23 +35,12 @@ Examples:
    hone report loop --price-per-hour 2.50
    hone report loop --output json`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{
-				Name:    "to",
-				Aliases: []string{"file"},
-				Usage:   "write `FILE`; - is stdout",
-				Value:   "report.html",
-			},
+			flags.StringWithDefault("to", "report.html", "write `FILE`; - is stdout"),
 			flags.OptionalString("control", "compare with `CAMPAIGN`", "the control of its experiment, if any"),
-			&cli.StringFlag{
-				Name:        "eval-set",
-				Aliases:     []string{"exam"},
-				Usage:       "measure accuracy on the evaluation set `NAME`[@VERSION]",
-				DefaultText: "real examples, if there are any",
-			},
+			flags.OptionalString("eval-set", "measure accuracy on the evaluation set `NAME`[@VERSION]",
+				"real examples, if there are any"),
 			flags.OptionalFloat("price-per-hour", "the price `X` of one hour of generation, for reporting costs",
 				"the campaign's price, if any"),
-			flags.String("o", "short for --output `FORMAT`"),
-			flags.StringWithDefault("output", cmdutil.OutputTable, "the output `FORMAT`: table, json or yaml"),
 		},
 		Action: cmdutil.OnCampaign(runReport),
 	}
@@ -60,10 +48,6 @@ Examples:
 
 // runReport gathers a campaign's figures, and writes them as an HTML file, prints them as data, or both.
 func runReport(c *cli.Context, campaign string) error {
-	if err := resolveShortFlag(c); err != nil {
-		return err
-	}
-
 	options := report.Options{
 		Campaign: campaign,
 		Control:  c.String("control"),
@@ -108,24 +92,6 @@ func runReport(c *cli.Context, campaign string) error {
 		return nil
 	}
 	return cmdutil.Show(c, numbers, nil)
-}
-
-// resolveShortFlag copies the value of -o to --output if it names a format, as in other commands. Otherwise it copies
-// the value to --to, because scripts for released versions pass the file with -o; that use is deprecated.
-func resolveShortFlag(c *cli.Context) error {
-	value := c.String("o")
-	switch {
-	case !c.IsSet("o"):
-		return nil
-	case slices.Contains([]string{cmdutil.OutputTable, "json", "yaml"}, value):
-		return c.Set("output", value)
-	case slices.Contains([]string{"csv", "ndjson", "parquet", "arrow"}, value):
-		return usage.Errorf(
-			"-o %s: the formats of a report are table, json and yaml; to write a file of that name, use --to", value)
-	default:
-		cmdutil.Notef(c, "-o FILE is deprecated, because -o is the output format: use --to %s", value)
-		return c.Set("to", value)
-	}
 }
 
 // writeReport writes the report to the destination given by --to.

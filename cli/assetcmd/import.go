@@ -49,9 +49,8 @@ Examples:
    hone asset import downloads.csv --allow-license 'CC0-1.0,CC-BY-4.0'`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{
-				Name:    "license",
-				Aliases: []string{"licence"},
-				Usage:   "the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal",
+				Name:  "license",
+				Usage: "the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal",
 			},
 			flags.String("attribution", "the credit `TEXT` of assets without their own"),
 			flags.String("source", "where assets without their own source came from, as `TEXT`"),

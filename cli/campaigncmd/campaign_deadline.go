@@ -26,7 +26,6 @@ func ForceFlag() cli.Flag {
 func prioritizeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "prioritize",
-		Aliases:   []string{"prioritise"},
 		Usage:     "set a campaign's scheduling priority",
 		ArgsUsage: "NAME low|normal|high",
 		Description: `Workers serve campaigns of higher priority before campaigns of lower priority.

@@ -16,9 +16,8 @@ import (
 // ObservationsCommand returns `hone observations`.
 func ObservationsCommand() *cli.Command {
 	return &cli.Command{
-		Name:    "observations",
-		Aliases: []string{"observe"},
-		Usage:   "post observations of deployment, for drift detection",
+		Name:  "observations",
+		Usage: "post observations of deployment, for drift detection",
 		Subcommands: []*cli.Command{{
 			Name:      "push",
 			Usage:     "post observations from a table",

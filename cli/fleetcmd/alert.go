@@ -24,9 +24,8 @@ const shownExamples = 10
 // AlertCommand returns `hone alert`.
 func AlertCommand() *cli.Command {
 	return &cli.Command{
-		Name:    "alert",
-		Aliases: []string{"alerts"},
-		Usage:   "list, inspect, acknowledge and silence alerts",
+		Name:  "alert",
+		Usage: "list, inspect, acknowledge and silence alerts",
 		Subcommands: []*cli.Command{
 			{
 				Name:        "list",

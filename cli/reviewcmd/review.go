@@ -77,8 +77,8 @@ Examples:
 
 // arguments parses [list|show] [CAMPAIGN] [SAMPLE...]. The verbs are synonyms: the samples decide what is printed.
 //
-// Scripts for released versions give no verb and always a campaign, which may itself be called list or show. If such a
-// word is followed by a sample or by nothing, it is therefore a verb only if no campaign has that name.
+// A judgement has no verb, and its campaign may itself be called list or show. If such a word is followed by a sample
+// or by nothing, it is therefore a verb only if no campaign has that name.
 //
 //	arguments            campaign                                     --verdict
 //	loop [SAMPLE...]     loop                                         allowed

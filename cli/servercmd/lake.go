@@ -19,12 +19,10 @@ func LakeCommand() *cli.Command {
 		Name:  "lake",
 		Usage: "manage the object store",
 		Subcommands: []*cli.Command{{
-			Name:    "gc",
-			Aliases: []string{"collect"},
-			Usage:   "garbage-collect unreferenced objects",
+			Name:  "gc",
+			Usage: "garbage-collect unreferenced objects",
 			Flags: []cli.Flag{
 				flags.Bool("dry-run", "delete nothing; report what would be deleted if no writes were in progress"),
-				&cli.BoolFlag{Name: "replace-snapshots", Hidden: true}, // no effect: scripts for 0.7 pass it
 			},
 			Description: `Deleted or revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
 they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes

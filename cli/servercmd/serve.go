@@ -63,10 +63,9 @@ Examples:
 				"store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster",
 				"lake in --data"),
 			&cli.Int64Flag{
-				Name:    "lake-cache",
-				Aliases: []string{"lake-copies"},
-				Value:   lake.DefaultCacheLimit >> 30,
-				Usage:   "cache up to `GIB` of the bucket's objects in --data",
+				Name:  "lake-cache",
+				Value: lake.DefaultCacheLimit >> 30,
+				Usage: "cache up to `GIB` of the bucket's objects in --data",
 			},
 			flags.Bool("compact-packs",
 				"save disk and CPU: compress new packs of small samples, and name other packs by their samples' digests"),

@@ -1,14 +1,11 @@
 package spacecmd
 
 import (
-	"context"
 	"fmt"
 	"os"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/gate"
@@ -17,7 +14,6 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/program"
-	"hone/spec/usage"
 )
 
 // GateCommand returns `hone gate`, with work as its last subcommand.
@@ -45,7 +41,6 @@ Examples:
    hone gate check "python3 gate.py"
    hone gate check --space space.yaml --generator-cmd "python3 generator.py" "python3 gate.py"`,
 		Flags: append(checkFlags(),
-			flags.String("builtin", "check the built-in gate `NAME` (deprecated: use hone gate test)"),
 			flags.String("generator-cmd", "use samples from the generator `\"CMD ...\"`")),
 		Action: func(c *cli.Context) error {
 			useShapes := !c.IsSet("generator-cmd") // the built-in generator needs its own space
@@ -55,30 +50,16 @@ Examples:
 			}
 			defer os.RemoveAll(options.Dir)
 
-			isBuiltIn := c.IsSet("builtin")
-			switch {
-			case !isBuiltIn:
-				options.Command, err = commandLine(c)
-				if err != nil {
-					return err
-				}
-			case c.NArg() > 0:
-				return usage.Errorf("--builtin takes no CMD, got %q", c.Args().First())
-			default:
-				cmdutil.Notef(c, "--builtin is deprecated: use hone gate test --gates NAME --generator-cmd CMD")
+			options.Command, err = commandLine(c)
+			if err != nil {
+				return err
 			}
-
 			samples, err := testSamples(c, options, space)
 			if err != nil {
 				return err
 			}
 
-			var findings []program.Finding
-			if isBuiltIn {
-				findings, err = checkBuiltInGate(c.Context, c.String("builtin"), samples)
-			} else {
-				findings, err = program.CheckGate(c.Context, options, samples)
-			}
+			findings, err := program.CheckGate(c.Context, options, samples)
 			if err != nil {
 				return err
 			}
@@ -89,70 +70,6 @@ Examples:
 
 func builtInGates() string {
 	return humanize.List(lists.Map(gate.BuiltIn(), gate.Gate.Name))
-}
-
-// checkBuiltInGate reports the files that a built-in gate requires and its verdicts on the samples.
-func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSample) ([]program.Finding, error) {
-	g, ok := lists.First(gate.BuiltIn(), func(g gate.Gate) bool { return g.Name() == name })
-	if !ok {
-		return nil, usage.Errorf("there is no built-in gate %q; there are %s", name, builtInGates())
-	}
-
-	needs := "no particular file"
-	if requirer, ok := g.(interface{ Members() []string }); ok {
-		needs = humanize.List(requirer.Members())
-	}
-
-	// Load the gate through a stage, the component that runs a campaign's gates. That applies its default parameters.
-	if len(samples) > 0 {
-		stage := gate.New(gate.Options{Gates: []gate.Gate{g}})
-		loaded, err := stage.Load(ctx, samples[0].Space, []string{name}, nil)
-		stage.Close()
-		if err != nil {
-			return nil, err
-		}
-		g = loaded.Gates[0]
-	}
-
-	accepted := 0
-	firstRejection := ""
-	start := time.Now()
-	for _, sample := range samples {
-		ok, reason, _, err := g.Judge(ctx, &gate.Sample{
-			Space:    sample.Space,
-			Name:     loop.Name{Index: sample.Index},
-			Scenario: sample.Scenario,
-			Members:  sample.Members,
-		})
-
-		switch {
-		case err != nil:
-			return nil, err
-		case ok:
-			accepted++
-		case firstRejection == "":
-			firstRejection = reason
-		}
-	}
-
-	acceptance := program.Finding{
-		Check:    "accepts valid samples",
-		OK:       accepted > 0,
-		Expected: "that some samples pass",
-		Got:      fmt.Sprintf("%d of %d samples accepted", accepted, len(samples)),
-	}
-	if !acceptance.OK {
-		acceptance.Got += "; the first for: " + firstRejection
-		acceptance.Remedy = fmt.Sprintf(
-			"have the generator produce %s for every sample, or leave %s out of the campaign's gates", needs, name)
-	}
-
-	rate := float64(len(samples)) / time.Since(start).Seconds()
-	return []program.Finding{
-		{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"},
-		acceptance,
-		{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)},
-	}, nil
 }
 
 // testSamples generates samples for checking a gate.

@@ -75,7 +75,7 @@ func TestOnlyItsOwnerActsOnAnAlert(t *testing.T) {
 	prints("alert acknowledge "+public+" --reason <known> --author eve", "Acknowledged by ann")
 	prints("alert silence "+private+" --for 7d --reason lamp", "Silenced by ann")
 	wantOpen(0)
-	prints("alerts", "silenced")
+	prints("alert", "silenced")
 	alerts, err := api.NewWithToken("", ann).SQL(g.ctx, "SELECT status, author, reason FROM alerts", 0)
 	noError(t, err)
 	requireOutput(t, fmt.Sprint(alerts.Rows), "[silenced ann lamp]")

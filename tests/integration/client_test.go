@@ -169,7 +169,7 @@ func TestGolden(t *testing.T) {
 		"dataset-versions":   "dataset list loop",
 		"dataset-show":       "dataset show loop",
 		"dataset-show-json":  "dataset show loop@3 --output json",
-		"lake-collect":       "lake collect --dry-run",
+		"lake-collect":       "lake gc --dry-run",
 		"operation-list":     "operation list",
 		"sql":                "sql select",
 		"sql-json":           "sql select --output json",

@@ -37,15 +37,12 @@ func allCommands() map[string]*cli.Command {
 // isAlias reports whether a command is another name for one in a different group, which the library cannot express.
 func isAlias(c *cli.Command) bool { return strings.HasPrefix(c.Usage, "alias of ") }
 
-// The help lists an alias after the commands, and shows the documented command's help for it.
-func TestAliasesInTheHelp(t *testing.T) {
-	for line, want := range map[string]string{
-		"help all":            "Aliases: alerts alias of alert observe alias of observations",
-		"lake --help":         "collect alias of gc",
-		"lake collect --help": "NAME: hone lake gc",
-	} {
-		if _, stdout, stderr := hone(t, "", strings.Fields(line)...); !strings.Contains(strings.Join(strings.Fields(stdout), " "), want) {
-			t.Errorf("hone %s does not say %q:\n%s%s", line, want, stdout, stderr)
+// Each command line has an error that only the action of hone work reports.
+func TestWorkerRunIsWork(t *testing.T) {
+	for _, line := range []string{"work --grace 0s", "worker run --grace 0s"} {
+		code, _, stderr := hone(t, "", strings.Fields(line)...)
+		if code != cmdutil.ExitUsage || !strings.Contains(stderr, "--grace must be more than 0s") {
+			t.Errorf("hone %s: exit code %d, %q; want a usage error about --grace", line, code, stderr)
 		}
 	}
 }
@@ -83,7 +80,7 @@ func TestOnlyCampaignAndSpace(t *testing.T) {
 	}
 }
 
-// No description of a command and no page of the manual uses an alias.
+// A command or flag has no second name, except a letter. No help and no page of the manual uses hone worker run.
 func TestOneDocumentedName(t *testing.T) {
 	texts, aliases := map[string]string{}, []string{}
 	for path, c := range allCommands() {
@@ -93,20 +90,19 @@ func TestOneDocumentedName(t *testing.T) {
 		}
 
 		texts["the help of "+path] = c.Usage + "\n" + c.Description + "\n"
-		for _, alias := range c.Aliases {
-			aliases = append(aliases, "hone "+strings.TrimSuffix(path, c.Name)+alias)
+		if len(c.Aliases) > 0 {
+			t.Errorf("hone %s has the aliases %q", path, c.Aliases)
 		}
-
 		for _, f := range c.Flags {
 			for _, alias := range f.Names()[1:] {
 				if len(alias) > 1 {
-					aliases = append(aliases, "--"+alias)
+					t.Errorf("hone %s has the alias --%s", path, alias)
 				}
 			}
 		}
 	}
 
-	if !slices.Contains(aliases, "hone observe") || !slices.Contains(aliases, "--exam") {
+	if !slices.Contains(aliases, "hone worker run") {
 		t.Fatalf("the aliases are only %q", aliases)
 	}
 

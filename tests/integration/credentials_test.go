@@ -17,7 +17,7 @@ func TestNoCommandPassesOnCredentialsC34(t *testing.T) {
 	for _, line := range []string{
 		"generator check PROGRAM",
 		"gate check PROGRAM",
-		"gate check --builtin format --generator-cmd PROGRAM",
+		"gate check --generator-cmd PROGRAM true",
 		"gate test --gates format --generator-cmd PROGRAM",
 		"gate test --gate-cmd g=PROGRAM --generator-cmd PROGRAM",
 		"space preview --generator-cmd PROGRAM ../../examples/shapes/space.yaml",

@@ -259,11 +259,12 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 	}
 	c.signals.holds("abs(failure_rate - 0.4) < 1e-9 FROM rounds WHERE campaign = 'tilted' AND round = 2")
 
-	// -o names a format, or else the file.
+	// -o names a format, and --to the file.
 	file := filepath.Join(t.TempDir(), "json")
 	c.expect("report short -o csv", cmdutil.ExitUsage)
-	c.expect("report short -o "+file, cmdutil.ExitOK)
+	c.expect("report short -o "+file, cmdutil.ExitUsage)
+	c.expect("report short --to "+file, cmdutil.ExitOK)
 	if page, err := os.ReadFile(file); err != nil || !strings.HasPrefix(string(page), "<!doctype html>") {
-		t.Errorf("-o with a file wrote %.50q, %v", page, err)
+		t.Errorf("--to wrote %.50q, %v", page, err)
 	}
 }

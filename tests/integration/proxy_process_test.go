@@ -114,7 +114,7 @@ func TestBehindNginx(t *testing.T) {
 		t.Errorf("python says %s", out)
 	}
 
-	run("letmein", "lake", "collect")
+	run("letmein", "lake", "gc")
 
 	// The worker's socket leads through a node that does not lead, or soon will not.
 	through := crewOf(t, c.ctx, asPage)

@@ -147,7 +147,7 @@ factors:
 
 	path := filepath.Join(t.TempDir(), "r.html")
 	for _, campaign := range []string{"none", "three"} {
-		code, stdout, stderr := hone(t, "", "report", campaign, "--server", c.server, "-o", path, "--control", campaign, "--price-per-hour", "2")
+		code, stdout, stderr := hone(t, "", "report", campaign, "--server", c.server, "--to", path, "--control", campaign, "--price-per-hour", "2")
 		if code != cmdutil.ExitOK || stdout != "" || !strings.Contains(stderr, "wrote "+path) {
 			t.Fatalf("%s: code %d, %q, %q", campaign, code, stdout, stderr)
 		}
@@ -200,7 +200,7 @@ factors:
 		{cmdutil.ExitUsage, []string{"three", "--price-per-hour", "-1"}},
 		{cmdutil.ExitUsage, nil},
 	} {
-		if code, _, stderr := hone(t, "", append(append([]string{"report"}, bad.args...), "--server", c.server, "-o", path)...); code != bad.want {
+		if code, _, stderr := hone(t, "", append(append([]string{"report"}, bad.args...), "--server", c.server, "--to", path)...); code != bad.want {
 			t.Errorf("%v: code %d, not %d: %s", bad.args, code, bad.want, stderr)
 		}
 	}
