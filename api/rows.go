@@ -31,7 +31,7 @@ type RowsHeader struct {
 	Space    string      `json:"space" example:"shapes@1"`
 	Factors  []RowFactor `json:"factors" doc:"The factors of the scenarios, in the space's order"`
 	Labels   []string    `json:"labels,omitempty" doc:"The space's derived labels"`
-	// Older servers do not send Levels.
+
 	Levels     map[string][]string `json:"levels,omitempty" doc:"The levels of each factor and derived label, in the space's order. The levels of a numeric factor are its bins"`
 	Provenance bool                `json:"provenance,omitempty" doc:"Whether rows of generated samples include generator, settings and gates"`
 	Assets     bool                `json:"assets,omitempty" doc:"Whether samples may contain assets"`

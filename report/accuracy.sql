@@ -7,8 +7,7 @@ WITH recorded AS (
 		model_version,
 		sealed_at,
 		CASE WHEN trained_rounds[$campaign] > 0 THEN coalesce(decided_at, 'infinity') END AS next_round_at
-	-- The empty branch supplies a column that an older server lacks.
-	FROM (FROM main.models UNION ALL BY NAME SELECT MAP {'': 0} AS trained_rounds WHERE false)
+	FROM main.models
 	LEFT JOIN (FROM main.rounds WHERE campaign = $campaign) ON round = trained_rounds[$campaign] + 1
 	WHERE model_line = $line
 ), versions AS (

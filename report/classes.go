@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/api/problemcode"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
@@ -91,9 +90,6 @@ func Classes(
 	}
 	query := queries.Text("class_values", source.Schema, models, controls, condition)
 	classes, err := verdicts.Rows[classValues](ctx, source, query)
-	if problemcode.LacksTable(err, "class_metrics") {
-		return table, nil
-	}
 	if err != nil || len(classes) == 0 {
 		return table, err
 	}

@@ -245,7 +245,7 @@ func remoteSamples(ctx context.Context, client *api.Client) description.Remote {
 	return description.Remote{
 		Read: func(digests []loop.Digest) description.Set { return withinBudget(client.Samples(ctx, digests)) },
 		Exported: func(digests []loop.Digest, method string) map[loop.Digest][]byte {
-			// After an error, as from an older server, the samples are downloaded instead.
+			// After an error, the samples are downloaded instead.
 			list, _ := client.CachedDescriptions(ctx, descriptions.DescriptionQuery{Digests: digests, Method: method})
 			exported := map[loop.Digest][]byte{}
 			for _, d := range list.Descriptions {

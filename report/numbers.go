@@ -336,8 +336,8 @@ func (n *Numbers) addAPIParts(ctx context.Context, client *api.Client, campaign 
 	return nil
 }
 
-// failsReport reports whether the error of an optional part fails the whole report. A 4xx does not: an older server
-// lacks the route, or the space has too many constraints.
+// failsReport reports whether the error of an optional part fails the whole report. A 4xx does not: the space may
+// have too many constraints.
 func failsReport(err error) bool {
 	problem, ok := errors.AsType[*api.Problem](err)
 	return err != nil && (!ok || problem.Status >= 500)

@@ -15,12 +15,7 @@ WITH versions AS (
 		-- A version may have only late results.
 		min(least(first_post, sealed_at)) AS began
 	FROM main.campaign_models
-	JOIN (
-		-- The empty branch supplies the columns that an older server lacks.
-		FROM main.models
-		UNION ALL BY NAME
-		SELECT 0 AS planned_seeds, MAP {'': 0} AS trained_rounds WHERE false
-	) USING (model_line, model_version)
+	JOIN main.models USING (model_line, model_version)
 	WHERE campaign IN ({campaigns}) AND entry = $entry
 	GROUP BY ALL
 ), placed AS (

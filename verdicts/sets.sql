@@ -19,8 +19,7 @@ FROM ({outcomes})
 -- example: is_anonymous = false
 -- example: is_summary = false
 WITH compared AS (
-	-- Here and below, the empty branch of a union supplies a column that an older server lacks.
-	FROM (FROM main.models UNION ALL BY NAME SELECT []::VARCHAR[] AS overlapping, MAP {'': 0} AS trained_rounds WHERE false)
+	FROM main.models
 	WHERE model_line || '@' || model_version IN $models
 ), training_data AS (
 	SELECT unnest(trained_on) AS data FROM compared
@@ -60,7 +59,7 @@ WITH compared AS (
 	) USING (campaign)
 	WHERE counts
 ), tilted AS (
-	FROM (FROM main.campaigns UNION ALL BY NAME SELECT '' AS like_dataset WHERE false)
+	FROM main.campaigns
 	SEMI JOIN involved USING (campaign)
 ), by_model AS (
 	-- One row for each model and set.

@@ -48,7 +48,7 @@ const (
 	Ready     = "ready"
 	Differs   = "differs"
 	Failed    = "failed"
-	// Unchecked is a worker of an earlier release that has a generator of the name.
+	// Unchecked is a worker that has a generator of the name, but does not poll, and so compares no files.
 	Unchecked = "unchecked"
 )
 

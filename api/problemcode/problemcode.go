@@ -1,5 +1,4 @@
-// Package problemcode tells clients why a server has refused a request. It is the only code that searches the server's
-// messages, which it does for servers that are too old to send a code.
+// Package problemcode tells clients why a server has refused a request.
 package problemcode
 
 import (
@@ -12,28 +11,10 @@ import (
 	"hone/internal/errcode"
 )
 
-// releasedMessages has, for each code, the status and a part of the message that servers without codes send.
-var releasedMessages = map[errcode.Code]struct {
-	status int
-	part   string
-}{
-	errcode.NameTaken: {http.StatusConflict, "choose another"},
-	errcode.TakenOver: {http.StatusConflict, "another copy of the project has taken over"},
-	errcode.NoRoute:   {http.StatusNotFound, "there is no /"},
-}
-
 // Is reports whether err is a server's response with a code.
 func Is(err error, code errcode.Code) bool {
 	problem, ok := errors.AsType[*api.Problem](err)
-	if !ok {
-		return false
-	}
-	if problem.Type != "" && problem.Type != "about:blank" {
-		return problem.Type == string(code)
-	}
-
-	released, isKnown := releasedMessages[code]
-	return isKnown && problem.Status == released.status && strings.Contains(problem.Detail, released.part)
+	return ok && problem.Type == string(code)
 }
 
 // RefusesField reports whether a server has found a top-level field of the request, or a part of it, invalid. An older
@@ -48,9 +29,4 @@ func RefusesField(err error, field string) bool {
 		topLevel, _, _ := strings.Cut(strings.TrimPrefix(m.Location, "body."), ".")
 		return topLevel == field
 	})
-}
-
-// LacksTable reports whether a query has failed because an older server lacks a table. The message is DuckDB's.
-func LacksTable(err error, table string) bool {
-	return err != nil && strings.Contains(err.Error(), table+" does not exist")
 }

@@ -1,5 +1,5 @@
 // Package waitreason has the phrases of a campaign's field Waiting that clients recognise, beside those of package api.
-// Released clients compare them, so they never change.
+// Clients compare them, so they never change.
 package waitreason
 
 import "strconv"

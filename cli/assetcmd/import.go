@@ -48,10 +48,8 @@ Examples:
    hone asset import ./models --license CC-BY-4.0 --attribution "Scan Lab" --tag scanned
    hone asset import downloads.csv --allow-license 'CC0-1.0,CC-BY-4.0'`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{
-				Name:  "license",
-				Usage: "the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal",
-			},
+			flags.String("license",
+				"the SPDX `EXPRESSION` of assets without their own, such as CC0-1.0 or LicenseRef-internal"),
 			flags.String("attribution", "the credit `TEXT` of assets without their own"),
 			flags.String("source", "where assets without their own source came from, as `TEXT`"),
 			flags.OptionalString("kind", "the `KIND` of assets without their own, which also admits unknown formats: "+

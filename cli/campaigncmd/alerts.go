@@ -28,7 +28,7 @@ func writeAlerts(ctx context.Context, w io.Writer, client *api.Client, c *api.Ca
 
 	var fields, alerts, notes []string
 	for _, line := range lists.SortedKeys(lists.Set(c.ModelLines)) {
-		// A line has no history before its first outcomes, or on an older server.
+		// A line has no history before its first outcomes.
 		h, err := client.ModelHistory(ctx, line, api.HistoryOptions{Space: humanize.Unversioned(c.Space)})
 		if err != nil {
 			continue

@@ -1,7 +1,6 @@
 package campaigncmd
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -215,8 +214,7 @@ func createExperiment(c *cli.Context, path string) error {
 		}
 	}
 
-	err = client.PutExperiment(c.Context, plan)
-	if err != nil && !errors.Is(err, loop.ErrNotFound) { // an older server keeps no record
+	if err := client.PutExperiment(c.Context, plan); err != nil {
 		return err
 	}
 	return cmdutil.Show(c, created, func(w io.Writer) { writeCreatedArms(w, &base, arms, created) })

@@ -2,17 +2,13 @@ package cmdutil
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v2"
-
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/sample"
 )
 
@@ -28,16 +24,6 @@ type ShownDataset struct {
 	api.Dataset
 	Made       []api.MadeCount `json:"made,omitempty"`
 	GateSetups []api.GateSetup `json:"gate_setups,omitempty"`
-}
-
-// ProvenanceOf fetches a version's provenance: how its samples were made and, if shared is set, which of them are also
-// in the other split (training or evaluation). An older server lacks the endpoint, which is not an error.
-func ProvenanceOf(c *cli.Context, d *api.Dataset, shared bool) (api.Provenance, error) {
-	p, err := NewClient(c).Provenance(c.Context, d.Name, d.Version, shared)
-	if errors.Is(err, loop.ErrNotFound) {
-		return p, nil
-	}
-	return p, err
 }
 
 // ProvenanceCounts lists the values of one aspect of how samples were made, such as the generator, with their counts if

@@ -66,7 +66,7 @@ func showDataset(c *cli.Context) error {
 	}
 
 	// Finding the samples that another split shares would read every digest.
-	provenance, err := cmdutil.ProvenanceOf(c, &d, false /* shared */)
+	provenance, err := cmdutil.NewClient(c).Provenance(c.Context, d.Name, d.Version, false /* shared */)
 	if err != nil {
 		cmdutil.Notef(c, "The provenance of its samples is currently unavailable: %v", err)
 	}

@@ -160,7 +160,7 @@ func importPathAsDataset(c *cli.Context, path string) error {
 	}
 
 	// Look for samples that are also in the other split, which would leak training data into evaluation.
-	provenance, err := cmdutil.ProvenanceOf(c, &result.Dataset, true /* shared */)
+	provenance, err := cmdutil.NewClient(c).Provenance(c.Context, result.Dataset.Name, result.Dataset.Version, true /* shared */)
 	if err != nil {
 		cmdutil.Notef(c, "It was not compared with the other split (hone dataset verify does): %v", err)
 	}

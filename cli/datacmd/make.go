@@ -393,7 +393,8 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 	}
 
 	if m.request.From != "" {
-		return m.createFromOrigin(c)
+		_, err := m.client.CreateCampaignFrom(c.Context, m.request.Document, m.request.From, c.Bool("force"))
+		return err
 	}
 	create := m.client.CreateCampaign
 	if c.Bool("force") {

@@ -101,7 +101,7 @@ func (m *makeRun) checkCameraSpaceName(c *cli.Context) error {
 		return err
 	}
 	return loop.Conflict("--camera", "the camera needs the space %s, but another space has that name; "+
-		"repeat the command to get another name, and upgrade the server if that fails too", existing.Name)
+		"repeat the command to get another name", existing.Name)
 }
 
 // render runs the campaign that generates the images for the fit, and returns its name.

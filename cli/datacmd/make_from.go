@@ -9,11 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/api/problemcode"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/dataio/export"
-	"hone/internal/errcode"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -170,12 +168,4 @@ func (m *makeRun) noteDiskSpace(c *cli.Context, size int64) {
 		size *= 2
 	}
 	check("the export's disk", size, free, capacity)
-}
-
-func (m *makeRun) createFromOrigin(c *cli.Context) error {
-	_, err := m.client.CreateCampaignFrom(c.Context, m.request.Document, m.request.From, c.Bool("force"))
-	if problemcode.Is(err, errcode.NoRoute) {
-		return fmt.Errorf("--from needs a server of this release: %w", err)
-	}
-	return err
 }

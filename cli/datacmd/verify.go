@@ -56,7 +56,7 @@ Example:
 			if err != nil {
 				return err
 			}
-			provenance, err := cmdutil.ProvenanceOf(c, &dataset, true) // true: with the samples shared between splits
+			provenance, err := cmdutil.NewClient(c).Provenance(c.Context, dataset.Name, dataset.Version, true /* shared */)
 			if err != nil {
 				return err
 			}

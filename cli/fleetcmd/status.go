@@ -32,11 +32,11 @@ Example:
 			return cmdutil.ShowResult(c, s, err, func(w io.Writer, s *api.Status) {
 				writeCampaigns := campaigncmd.WriteCampaignTable // the list of problems has the causes of stalls
 				problems, err := cmdutil.NewClient(c).Attention(c.Context)
-				if err != nil { // older servers have no such list
+				if err != nil { // the status is still worth showing
 					writeCampaigns = campaigncmd.WriteCampaigns
 				}
 
-				loops, _ := cmdutil.NewClient(c).Loops(c.Context) // older servers have none
+				loops, _ := cmdutil.NewClient(c).Loops(c.Context) // likewise
 				for _, l := range loops {
 					cmdutil.WriteLoop(w, &l, "nightly loop", l.Name)
 					fmt.Fprintln(w)

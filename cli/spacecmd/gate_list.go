@@ -42,11 +42,9 @@ Examples:
 }
 
 func writeGates(w io.Writer, list *api.GateList) {
-	// Show the pool if there are gate machines, or if some gate needs one. An older server never sets Gate.Server, so
-	// that it would seem to lack every gate; it is recognised by its nil list of machines.
-	machines := list.Pool.Machines
-	needsMachine := machines != nil && slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server })
-	pooled := len(machines) > 0 || needsMachine
+	// Show the pool if there are gate machines, or if some gate needs one.
+	needsMachine := slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server })
+	pooled := len(list.Pool.Machines) > 0 || needsMachine
 
 	cmdutil.WriteList(w, []string{"GATE", "NEEDS", "PARAMETERS", "SERVED BY"}, list.Gates, func(g api.Gate) []string {
 		parameters := lists.Map(g.Parameters, func(p loop.GateParameter) string { return p.Name })

@@ -23,7 +23,7 @@ const (
 // usedAssets returns the assets in a version's samples, or an error if a campaign forbids an asset's licence (C37).
 func usedAssets(ctx context.Context, client *api.Client, d *api.Dataset) ([]api.UsedAsset, error) {
 	used, err := client.DatasetAssets(ctx, d.Name, d.Version)
-	if err != nil && !errors.Is(err, loop.ErrNotFound) { // older servers lack this endpoint
+	if err != nil {
 		return nil, err
 	}
 

@@ -102,7 +102,7 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 	rejected := isProblem && !errors.Is(err, loop.ErrUnavailable) // an outage is a Problem too, but may pass
 	if rejected && !isDeclared {
 		e.progress.Note(
-			"Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token or upgrade all servers, and export again.", err)
+			"Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token, and export again.", err)
 	}
 	if rejected {
 		index.classes = local

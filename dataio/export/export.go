@@ -529,7 +529,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 
 	// Finding the samples that another split shares would read every digest.
 	made, err := e.client.Provenance(ctx, d.Name, d.Version, false /* shared */)
-	if err != nil && !errors.Is(err, loop.ErrNotFound) { // older servers lack this endpoint
+	if err != nil {
 		return nil, err
 	}
 

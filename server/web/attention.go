@@ -42,8 +42,12 @@ var attentionStyles = map[string]attentionStyle{
 
 func loadAttention(r *request) (page, error) {
 	v, err := r.attention(r.offset(), pageSize)
+	if err != nil {
+		return page{}, err
+	}
 	v.Pager = r.pager(pageSize, v.Total)
-	lasting, _ := r.API.Alerts(r.Context(), api.AlertOptions{}) // an older leader lacks the route
+
+	lasting, err := r.API.Alerts(r.Context(), api.AlertOptions{})
 	v.Muted = lists.Filter(lasting.Alerts, func(a api.Alert) bool { return a.Status != api.AlertOpen })
 	return page{Title: "Needs attention", JSON: "/v1/attention", Command: command("status"), Data: v}, err
 }

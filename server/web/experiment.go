@@ -2,13 +2,11 @@ package web
 
 import (
 	"context"
-	"errors"
 	"html/template"
 	"net/url"
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/arms"
 	"hone/report"
 	"hone/verdicts"
@@ -110,9 +108,6 @@ func (r *request) experiments() (v experimentsView, err error) {
 		query.Limit = 0
 	}
 	list, err := r.API.Experiments(r.Context(), query)
-	if errors.Is(err, loop.ErrNotFound) { // the leader runs an older build
-		return v, nil
-	}
 	if err != nil {
 		return v, err
 	}

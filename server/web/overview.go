@@ -67,9 +67,6 @@ func loadOverview(r *request) (page, error) {
 		return page{}, err
 	}
 	totals := list.Totals
-	if totals == nil { // the leader runs an older build
-		totals = new(api.CampaignTotals)
-	}
 
 	v := overview{
 		Totals: totals,
@@ -77,7 +74,10 @@ func loadOverview(r *request) (page, error) {
 		All:    totals.Running + totals.Paused + totals.Ended,
 		Pager:  r.pager(pageSize, list.Total),
 	}
-	v.Loops, _ = r.API.Loops(r.Context()) // a leader of an older build has none
+	v.Loops, err = r.API.Loops(r.Context())
+	if err != nil {
+		return page{}, err
+	}
 	v.Experiments, err = r.experiments()
 	if err != nil {
 		return page{}, err

@@ -210,7 +210,7 @@ func (f Follower) dataOf(arm string) string {
 // openRequests returns the campaign's label requests that have examples without a label.
 func (f Follower) openRequests(ctx context.Context, c *api.Campaign) []api.LabelRequest {
 	space := humanize.Unversioned(c.Space)
-	// The error is ignored: an older server has no label requests, and Watch notices an outage.
+	// The error is ignored, because Watch notices an outage.
 	requests, _ := f.Client.LabelRequests(ctx, space, true)
 	return lists.Filter(requests, func(request api.LabelRequest) bool { return request.Campaign == c.Name })
 }

@@ -275,7 +275,7 @@ func (s *Set) PauseOwn(ctx context.Context) error {
 
 // membershipTest recognises the campaigns of an entry: those of its experiment, its checks, and the camera's renders.
 func (s *Set) membershipTest(entry *history.Entry) func(*api.CampaignSummary) bool {
-	// An older server does not say which campaigns an experiment has.
+	// The names also find the campaigns that the server records for no experiment.
 	names := append(reuse.CheckNames(entry.Suffix), photos.RendersName(s.BaseCampaign.Space, entry.Suffix))
 	for seed := range verdicts.MaxSeeds {
 		names = append(names, s.CampaignsOf(arms.SeedName(entry.Name, seed))...)

@@ -13,17 +13,14 @@ import (
 	"hone/gpuworker"
 	"hone/internal/lists"
 	"hone/internal/wait"
-	"hone/loop"
 	"hone/program"
 	"hone/runner/project"
 )
 
 const (
 	// retryAfter is when a failed installation is repeated without a new run.
-	retryAfter = 5 * time.Minute
-	// oldServerInterval is the time between polls of a server that lacks their route.
-	oldServerInterval = time.Minute
-	pollTimeout       = 10 * time.Second
+	retryAfter  = 5 * time.Minute
+	pollTimeout = 10 * time.Second
 )
 
 // Worker decides what a worker offers.
@@ -174,10 +171,7 @@ func (w *Worker) poll(ctx context.Context, reports []code.Readiness) time.Durati
 		Owners:     w.Host.owners(),
 		Reports:    reports,
 	})
-	switch {
-	case errors.Is(err, loop.ErrNotFound):
-		return oldServerInterval
-	case err != nil: // the agent reports an outage
+	if err != nil { // the agent reports an outage
 		return 2 * time.Second
 	}
 

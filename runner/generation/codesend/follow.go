@@ -128,7 +128,7 @@ func Describe(g code.CandidateGroup) string {
 	case code.Differs:
 		return fmt.Sprintf("Not using %s: %s.", workers, problem)
 	case code.Unchecked:
-		return fmt.Sprintf("Not using %s: an earlier release cannot compare files. Upgrade, or pin version %s.",
+		return fmt.Sprintf("Not using %s: no comparison of the files was reported. To do without it, pin version %s.",
 			workers, humanize.Printable(g.Version))
 	}
 	return fmt.Sprintf("On %s, %s", workers, problem)

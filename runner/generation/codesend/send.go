@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"slices"
 
-	"hone/api"
 	"hone/api/code"
 	"hone/internal/activity"
 	"hone/internal/humanize"
@@ -36,12 +34,8 @@ func (s *Session) sendIfNeeded(ctx context.Context) error {
 	}
 
 	if !s.hasHosts {
-		_, err := s.post(ctx, &code.Upload{IsOffer: true}, nil)
-		problem, isRefused := errors.AsType[*api.Problem](err)
-		isOlderServer := isRefused && problem.Status == http.StatusUnprocessableEntity
-		if !isOlderServer || s.isServedWithoutFiles() { // an older server reports demand only for stored files
-			return nil
-		}
+		_, _ = s.post(ctx, &code.Upload{IsOffer: true}, nil) // the next poll repeats the offer
+		return nil
 	}
 
 	err := s.send(ctx, true /* withFiles */)

@@ -2,7 +2,6 @@ package codesend
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
-	"hone/loop"
 	"hone/runner/console"
 	"hone/runner/project"
 )
@@ -64,13 +62,11 @@ func (s *Session) countIn(state string) int {
 func fetches(g code.CandidateGroup) bool     { return g.Fetches }
 func hasOwnFiles(g code.CandidateGroup) bool { return !g.Fetches }
 
-// Describe sets Manifest and Identity. It leaves them empty if the server or the project allows no identity.
+// Describe sets Manifest and Identity. It leaves them empty if the project allows no identity.
 func (s *Session) Describe(ctx context.Context, inputs *project.GeneratorInputs) (err error) {
 	c := &s.BaseCampaign
 	s.candidates, err = s.Client.CodeWorkers(ctx, c.Space, c.Generator)
-	if errors.Is(err, loop.ErrNotFound) { // an older server
-		return nil
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 
@@ -193,7 +189,7 @@ func (s *Session) awaitComparisons(ctx context.Context, patience time.Duration) 
 	}
 }
 
-// applyPin gives up the identity if that would exclude all pinned workers, or those of an earlier release for no reason.
+// applyPin gives up the identity if that would exclude all pinned workers, or for no reason those that report no files.
 func (s *Session) applyPin() {
 	differing, hasDiffering := lists.First(s.candidates.Groups, func(g code.CandidateGroup) bool {
 		return s.fitsPin(g) && g.State == code.Differs

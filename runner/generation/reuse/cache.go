@@ -131,13 +131,8 @@ func (u *Cache) IsOutdated(ctx context.Context, id string, afterSetup bool) bool
 // Choose sets the run's store, and says whether its samples are reused. own is the store of the campaigns that the run
 // continues, or "".
 func (u *Cache) Choose(ctx context.Context, own string) error {
-	stores, hadLegacy := readStores()
-	if hadLegacy {
-		u.notef("The copies that an earlier release kept for reuse cannot be checked, so new campaigns generate again.")
-	}
-
 	found := unknown
-	stores = lists.Filter(stores, func(s *sampleStore) bool { return !s.OnlyDigests })
+	stores := lists.Filter(readStores(), func(s *sampleStore) bool { return !s.OnlyDigests })
 	store, isUnchanged := lists.First(stores, func(s *sampleStore) bool { return u.changedInput(s) == "" })
 	if isUnchanged {
 		if store.id != own { // a new experiment reuses only what the present rules would give it

@@ -92,20 +92,18 @@ func readStore(id string) *sampleStore {
 	return s
 }
 
-// readStores returns the stores, the most recently used first. It deletes those that cannot be used, and reports
-// whether one of these was an earlier release's.
-func readStores() (stores []*sampleStore, hadLegacy bool) {
+// readStores returns the stores, the most recently used first. It deletes those that cannot be used.
+func readStores() (stores []*sampleStore) {
 	entries, _ := os.ReadDir(Dir)
 	for _, entry := range entries {
 		if store := readStore(entry.Name()); store != nil {
 			stores = append(stores, store)
 		} else if entry.IsDir() {
-			hadLegacy = hadLegacy || !project.Exists(filepath.Join(Dir, entry.Name(), storeManifest))
 			_ = os.RemoveAll(filepath.Join(Dir, entry.Name()))
 		}
 	}
 	slices.SortFunc(stores, func(a, b *sampleStore) int { return b.LastUsed.Compare(a.LastUsed) })
-	return stores, hadLegacy
+	return stores
 }
 
 func (s *sampleStore) dir() string { return filepath.Join(s.root, Dir, s.id) }

@@ -4,7 +4,6 @@ package erased
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -34,7 +33,7 @@ type Set struct {
 func Load(ctx context.Context, client *api.Client) (*Set, error) {
 	s := &Set{Set: erased.NewSet()}
 	fingerprints, err := client.ErasedFingerprints(ctx)
-	if err != nil && !errors.Is(err, loop.ErrNotFound) { // an earlier release lacks the route
+	if err != nil {
 		return nil, err
 	}
 

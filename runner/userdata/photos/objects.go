@@ -2,15 +2,11 @@ package photos
 
 import (
 	"context"
-	"slices"
 
-	"hone/api"
 	"hone/dataio/importing"
 	"hone/dataio/realdata"
 	"hone/internal/activity"
 	"hone/internal/humanize"
-	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/evidence"
 	"hone/media/quality/objects"
 )
@@ -43,8 +39,6 @@ func FindObjects(ctx context.Context, s Session, option, dir string, options rea
 	case labelled.Objects < objects.MinObjects:
 		s.NoteUnusedObjects(dir, "it has "+humanize.Count(labelled.Objects, "labelled object")+
 			"; label at least "+humanize.Thousands(objects.MinObjects))
-	case s.lacksObjects(ctx):
-		s.NoteUnusedObjects(dir, "the server's gate likeness cannot compare them; upgrade the server")
 	default:
 		return Objects{Images: folderImages(option, options.Space.Name, &labelled.Images), Labelled: labelled}
 	}
@@ -54,14 +48,6 @@ func FindObjects(ctx context.Context, s Session, option, dir string, options rea
 // NoteUnusedObjects says why the labels of a folder do not steer.
 func (s Session) NoteUnusedObjects(dir, reason string) {
 	s.Notef("Warning: no labelled objects of %s steer: %s.", dir, humanize.Printable(reason))
-}
-
-// lacksObjects reports whether the server's gate likeness is known to lack the parameter objects.
-func (s Session) lacksObjects(ctx context.Context) bool {
-	gates, _ := s.Client.Gates(ctx) // the next request reports an unreachable server
-	likeness, found := lists.First(gates, func(g api.Gate) bool { return g.Name == loop.LikenessGate })
-	isObjects := func(p loop.GateParameter) bool { return p.Name == evidence.LabelledObjects }
-	return found && !slices.ContainsFunc(likeness.Parameters, isObjects)
 }
 
 // Files returns where the photographs are.

@@ -147,7 +147,7 @@ func openAlerts(s *state.State, now time.Time) (items []api.Attention) {
 			owner = cmp.Or(c.Campaign.Owner, owner)
 		}
 		items = append(items, api.Attention{
-			Kind:      api.AttentionReview, // released clients know no kind for alerts
+			Kind:      api.AttentionReview, // the documented kind of an alert, which its rule tells apart
 			ID:        itemID("alert", a.Key, a.Since),
 			Alert:     a.ID(),
 			Rule:      a.Rule,
@@ -187,7 +187,7 @@ func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 				owner = c.Campaign.Owner
 			}
 			items = append(items, api.Attention{
-				Kind: api.AttentionReview, // released clients know no kind for labels
+				Kind: api.AttentionReview, // the documented kind of a request for labels
 				ID:   itemID(api.AttentionReview, "", labelling.Space, request.Name),
 				Summary: fmt.Sprintf("Request %s of space %s waits for labels (examples to label: %d)",
 					request.Name, labelling.Space, open),

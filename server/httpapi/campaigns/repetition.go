@@ -16,7 +16,6 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// registerRepetitions adds a route of its own, because an older server would ignore a parameter of POST /v1/campaigns.
 func (c *routes) registerRepetitions(to huma.API) {
 	route.Add(to, c, c.repeatDataset,
 		route.Post("/v1/repetitions", "repeat-dataset",

@@ -88,8 +88,6 @@ def _imported_version(client: Transport, dataset: Dataset | str) -> dict[str, An
     version: dict[str, Any] = client.get(f"/v1/datasets/{quote(name, safe='')}/{number}")
     if not version.get("origin"):
         raise HoneError(f"{versioned} was not imported: ask for the labels of real examples, from hone import")
-    if not version.get("space"):
-        raise HoneError("this server has no label queues: upgrade it")
     return version
 
 
