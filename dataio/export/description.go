@@ -2,7 +2,6 @@ package export
 
 import (
 	"fmt"
-	"strconv"
 
 	"hone/api"
 	"hone/loop"
@@ -61,17 +60,6 @@ type Source struct {
 // Python, `seed % 2**64` gives the value that the generator received.
 type Seed int64
 
-// UnmarshalJSON also accepts the unsigned integers that older exports contain.
-func (s *Seed) UnmarshalJSON(text []byte) error {
-	if unsigned, err := strconv.ParseUint(string(text), 10, 64); err == nil {
-		*s = Seed(unsigned)
-		return nil
-	}
-	signed, err := strconv.ParseInt(string(text), 10, 64)
-	*s = Seed(signed)
-	return err
-}
-
 // Head identifies an export: the dataset version and the layout options. Exports with equal heads have identical
 // shards.
 type Head struct {
@@ -105,12 +93,8 @@ func (h *Head) describeOrder() string {
 	return order
 }
 
-// currentLayout is the format version of Head, Shard and Description. An export in legacyLayout can be verified, but
-// not repaired or resumed.
-const (
-	currentLayout = "export/2"
-	legacyLayout  = "export/1"
-)
+// currentLayout is the format version of Head, Shard and Description.
+const currentLayout = "export/2"
 
 // Shard describes a complete shard. Each one is a line of the journal, from which an interrupted export resumes.
 type Shard struct {

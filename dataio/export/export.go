@@ -268,16 +268,6 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		return nil, err
 	}
 
-	// A complete export in legacyLayout can only be verified.
-	if e.target.legacy != nil {
-		if len(damaged) > 0 {
-			return nil, loop.Conflict("--to",
-				"%s in %s is damaged or gone, and was written by an older hone with a different shard layout; export into another directory",
-				e.target.shards[damaged[0]].File, e.options.Dir)
-		}
-		return e.target.legacy, nil
-	}
-
 	if err := e.fetchManifest(ctx); err != nil {
 		return nil, err
 	}

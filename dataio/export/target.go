@@ -33,13 +33,9 @@ const (
 // target is an export's destination directory. A journal lists the completed shards, so that a killed export can resume
 // after them.
 //
-//	state       on disk                         done   legacy  a further run
-//	unfinished  journalFile                     false  nil     resumes; markComplete ends it
-//	complete    descriptionFile                 true   nil     verifies; reopen makes it unfinished, for a repair
-//	legacy      descriptionFile (legacyLayout)  true   set     only verifies
-//
-// Two things are independent of the state: whether the export is remote, and where its metadata is. That is DIR.about,
-// unless an earlier release put it beside the shards.
+//	state       on disk          done   a further run
+//	unfinished  journalFile      false  resumes; markComplete ends it
+//	complete    descriptionFile  true   verifies; reopen makes it unfinished, for a repair
 type target struct {
 	dir string
 	// displayName is the destination as messages show it.
@@ -47,14 +43,13 @@ type target struct {
 	// remote is nil for a local export. A remote export works in the temporary directory scratch, which close removes.
 	remote  Remote
 	scratch string
-	// metadataDir is the directory of the metadata files.
+	// metadataDir is the directory of the metadata files, DIR.about.
 	metadataDir string
 	// head identifies the export: its dataset version and layout options.
 	head    Head
 	format  format // formats[head.Format]
 	shards  []Shard
 	done    bool
-	legacy  *Description
 	lock    *os.File
 	journal *os.File
 }
@@ -62,7 +57,7 @@ type target struct {
 // Exists reports whether dir holds a finished export.
 func Exists(dir string) bool {
 	path, _ := filepath.Abs(dir) // without a working directory, nothing is found
-	return exists(filepath.Join(dir, descriptionFile)) || exists(filepath.Join(path+aboutSuffix, descriptionFile))
+	return exists(filepath.Join(path+aboutSuffix, descriptionFile))
 }
 
 // openTarget creates the directory if necessary, locks it and reads the state of any earlier attempt. It rejects a
@@ -79,9 +74,6 @@ func openTarget(dir string, head Head) (*target, error) {
 		metadataDir: path + aboutSuffix,
 		head:        head,
 		format:      formats[head.Format],
-	}
-	if exists(filepath.Join(dir, descriptionFile)) || exists(filepath.Join(dir, journalFile)) {
-		t.metadataDir = dir // an earlier release put the metadata beside the shards
 	}
 
 	// Check first, so that not even a lock file is created for an unrelated directory.
@@ -140,7 +132,7 @@ func (t *target) rejectForeignDir() error {
 		}
 		if len(entries) > 0 {
 			return loop.Conflict("--to",
-				"%s is not empty (it contains %q) and is not an export; choose another directory",
+				"%s is not empty (it contains %q) and is not an export that Hone can continue; choose another directory",
 				dir, entries[len(entries)-1].Name())
 		}
 	}
@@ -204,10 +196,6 @@ func (t *target) checkHead(existing Head) error {
 	case existing.TrainFolder != t.head.TrainFolder:
 		return loop.Conflict("--to", "%s holds an export without the folders train and val; choose another directory",
 			t.displayName)
-	case existing.LayoutVersion == legacyLayout:
-		return loop.Conflict("--to",
-			"%s holds an unfinished export by an older hone with a different shard layout; remove it, or choose another directory",
-			t.displayName)
 	default:
 		return loop.Conflict("--to",
 			"%s holds %s as %s, %s, with shards of up to %d samples and %d MiB; use the same options, or choose another directory",
@@ -228,24 +216,13 @@ func (t *target) readDescription() error {
 
 	var existing Description
 	err = json.Unmarshal(text, &existing)
-	isKnownFormat := existing.LayoutVersion == currentLayout || existing.LayoutVersion == legacyLayout
-	if err != nil || !isKnownFormat {
+	if err != nil || existing.LayoutVersion != currentLayout {
 		return loop.Conflict("--to", "%s in %s was not written by hone export; choose another directory",
 			descriptionFile, t.displayName)
 	}
 
 	t.done = true
 	t.shards = existing.Shards
-
-	// An export in legacyLayout is accepted whatever its shard layout, if it has the same samples in the same format.
-	sameSamples := existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest &&
-		t.head.Erased+t.head.Withdrawn == 0
-	if existing.LayoutVersion == legacyLayout && sameSamples && existing.Format == t.head.Format {
-		existing.Dir = t.displayName
-		existing.MetadataDir = t.metadataDir
-		t.legacy = &existing
-		return nil
-	}
 	return t.checkHead(existing.Head)
 }
 
