@@ -3,8 +3,6 @@ package api
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"net/url"
 	"slices"
 
@@ -342,21 +340,4 @@ type ThumbnailOptions struct {
 func (o ThumbnailOptions) Values() url.Values {
 	return withOptional(url.Values{}, "campaign", o.Campaign, "size", o.Size, "labels", o.Labels, "window", o.Window,
 		"level", o.Level, "missed", o.Missed, "frame", o.Frame)
-}
-
-// Thumbnail returns a sample's image, scaled down and with its labels drawn, and its media type: PNG or JPEG.
-func (c *Client) Thumbnail(
-	ctx context.Context, digest loop.Digest, o ThumbnailOptions,
-) (image []byte, mediaType string, err error) {
-	resp, err := c.send(ctx, request{
-		method: http.MethodGet,
-		path:   v1Path("samples", digest.String(), "thumbnail"),
-		query:  o.Values(),
-	})
-	if err != nil {
-		return nil, "", err
-	}
-	defer resp.Body.Close()
-	image, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse))
-	return image, resp.Header.Get("Content-Type"), err
 }

@@ -34,21 +34,6 @@ type ImpactSlice struct {
 	Differs    bool              `json:"differs" doc:"Whether the interval excludes 0"`
 }
 
-// DatasetImpact compares the models that were trained on two dataset versions. with is NAME or NAME@VERSION. A
-// non-empty line restricts the comparison to that model line.
-func (c *Client) DatasetImpact(
-	ctx context.Context, name string, version int, with, line string,
-) (DatasetImpact, error) {
-	return c.DatasetImpactOn(ctx, name, version, with, line, "")
-}
-
-// DatasetImpactOn is like DatasetImpact, on the given evaluation set. If that is "", the server chooses one.
-func (c *Client) DatasetImpactOn(
-	ctx context.Context, name string, version int, with, line, evalSet string,
-) (DatasetImpact, error) {
-	return c.DatasetImpactWith(ctx, name, version, ImpactOptions{With: with, Line: line, EvalSet: evalSet})
-}
-
 // ImpactOptions selects what a dataset version is compared with, and on which examples.
 type ImpactOptions struct {
 	With    string `query:"with" required:"true" example:"loop@4" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
@@ -58,10 +43,8 @@ type ImpactOptions struct {
 	PreferReal bool `query:"prefer_real" doc:"Compare on real examples if possible, even unpaired. eval_set may then list a set per model"`
 }
 
-// DatasetImpactWith is like DatasetImpact, with all options.
-func (c *Client) DatasetImpactWith(
-	ctx context.Context, name string, version int, o ImpactOptions,
-) (DatasetImpact, error) {
+// DatasetImpact compares the models that were trained on two dataset versions.
+func (c *Client) DatasetImpact(ctx context.Context, name string, version int, o ImpactOptions) (DatasetImpact, error) {
 	query := Selection{}.query("with", o.With, "model", o.Line, "eval_set", o.EvalSet)
 	if o.PreferReal {
 		query.Set("prefer_real", "true")

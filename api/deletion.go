@@ -46,9 +46,6 @@ type Erase struct {
 	Delete
 }
 
-// MaxErased is the maximum number of samples that one request erases.
-const MaxErased = 10_000
-
 // Deletion is the record of a deletion, or the result of a dry run. The deleted bytes stay in the lake until the next
 // garbage collection purges them.
 type Deletion struct {

@@ -52,13 +52,8 @@ type ExperimentModel struct {
 	Yield      *evidence.Interval `json:"yield,omitempty" doc:"The failure rate on examples that were drawn from the arm's own mixture"`
 }
 
-// Experiment compares the arms of an experiment.
-func (c *Client) Experiment(ctx context.Context, name string) (Experiment, error) {
-	return c.ExperimentOn(ctx, name, "")
-}
-
-// ExperimentOn is like Experiment, on the given evaluation set. If that is "", the server chooses one.
-func (c *Client) ExperimentOn(ctx context.Context, name, evalSet string) (Experiment, error) {
+// Experiment compares the arms of an experiment on an evaluation set. If that is "", the server chooses one.
+func (c *Client) Experiment(ctx context.Context, name, evalSet string) (Experiment, error) {
 	return get[Experiment](ctx, c, v1Path("experiments", name), Selection{}.query("eval_set", evalSet))
 }
 

@@ -30,9 +30,6 @@ type LeaderWatch struct {
 	activity uint64
 }
 
-// Vigil is the former name of [LeaderWatch].
-type Vigil = LeaderWatch
-
 // Bounds of the backoff between probes.
 const (
 	minProbePause = 300 * time.Millisecond

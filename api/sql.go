@@ -175,14 +175,6 @@ func (j *JudgedBy) Versions() string {
 	return queries.Text("model_versions", j.Campaign.Name, j.Entry, j.Where)
 }
 
-// Learned returns a query for the campaign's training samples with the column learned_by: the first of
-// [JudgedBy.Versions] whose first outcome was posted after the sample was committed, or NULL if there is none yet.
-// If the campaign waits for its model, that version was the first to train on the sample; otherwise it is the first
-// that could have.
-func (j *JudgedBy) Learned() string {
-	return queries.Text("learned_samples", j.Schema, j.Versions(), j.Campaign.Name)
-}
-
 // StandsFor returns a condition that selects the rows of a [JudgedBy] that are representative of a slice. It
 // excludes rows whose component fixes more factors than the slice does, or only some levels of a range. In a broad
 // slice, those rows would reflect the current boosts and not the model's performance on the slice. For example, the

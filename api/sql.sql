@@ -43,9 +43,3 @@ FROM main.campaign_models
 WHERE campaign = $campaign AND entry = $entry AND {condition}
 GROUP BY ALL
 
--- name: learned_samples(schema, model_versions, campaign)
--- The ASOF join finds the first version that was posted after each sample was committed.
-SELECT samples.*, versions.model_version AS learned_by
-FROM "$schema".samples
-ASOF LEFT JOIN ({model_versions}) versions ON samples.committed_at <= versions.first_post
-WHERE samples.campaign = $campaign AND samples.split = 'train'

@@ -12,7 +12,7 @@ import (
 )
 
 // Blank is the gate "blank": it rejects images of one flat colour, or nearly so. An image is blank if no channel spans
-// more than BlankRange from its darkest to its brightest pixel. The range of a 16-bit image is that of the bits that it
+// more than blankLevels from its darkest to its brightest pixel. The range of a 16-bit image is that of the bits that it
 // uses.
 //
 // The threshold allows only for the rounding and dithering of a flat colour, because a gate that rejects more than
@@ -22,9 +22,7 @@ import (
 // as blank.
 type Blank struct{}
 
-// BlankRange is the largest range of a blank image: two 8-bit levels, as a fraction of the full range.
-const BlankRange = blankLevels / 255.0
-
+// blankLevels is the largest range of a blank image, in 8-bit levels.
 const blankLevels = 2
 
 // Name is "blank".

@@ -15,8 +15,8 @@
 //
 // A [Configurable] gate has parameters. [Stage.Pin] validates them and pins the datasets that they name. The stage
 // loads each setup once, in the background, from [References], and caches it; [Stage.Close] stops that. A calibrated
-// gate only scores, and [Calibrated] turns its scores into verdicts (C30). [Stage.Likeness] scores a whole set
-// of samples against the reference of the gate likeness, for the tilt; so does [Stage.CompareViews]. Both use
+// gate only scores, and [Calibrated] turns its scores into verdicts (C30). [Stage.Inspector] scores a whole set
+// of samples against the reference of the gate likeness, for the tilt. It belongs to
 // package description, whose cache the gate likeness fills from the images that it decodes.
 //
 // The gate media, which the server adds to every new campaign, reads clips, volumes and arrays through package

@@ -179,7 +179,7 @@ func TestBlank(t *testing.T) {
 		"a window into a busy picture":  {gray(16, func(x, _ int) float64 { return float64(x) / 16 }).SubImage(image.Rect(3, 0, 4, 16)), true},
 	} {
 		ok, reason, scores := judge(t, Blank{}, picturesOf(encode(t, c.img)))
-		if ok == c.blank || len(scores) != 1 || (scores[0].Value <= BlankRange) != c.blank {
+		if ok == c.blank || len(scores) != 1 || (scores[0].Value <= blankLevels/255.0) != c.blank {
 			t.Errorf("%s: accepted %v, %q, scores %v", name, ok, reason, scores)
 		}
 	}

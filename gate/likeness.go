@@ -6,7 +6,6 @@ import (
 	"errors"
 	"iter"
 
-	released "hone/internal/description"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -21,7 +20,7 @@ import (
 )
 
 // likeness is the gate "likeness". It rejects only samples without a readable image, and holds the real images for
-// [Stage.Likeness].
+// [Stage.Inspector].
 //
 // The server uses likeness scores for the tilt, which shifts a campaign's next round towards the scenarios whose
 // samples resemble real images. The real images that are compared are said to steer the tilt. A quarter of the
@@ -168,34 +167,9 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 		WithRemedy("give the gate likeness another reference")
 }
 
-// Likeness scores a set of samples, given as packs store them, against the reference of the gate likeness. A sample
-// scores high if images that resemble it are more common in the reference than in the set. A score thus depends on the
-// whole set, which is why the gate stores none with a sample. A sample without a readable image scores NaN, and so does
-// the only readable sample of a set.
-func (s *Stage) Likeness(
-	ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error],
-) ([]float64, error) {
-	return s.inspector.Likeness(ctx, space, gating, description.Stored(samples))
-}
-
-// CompareViews is [Stage.Likeness] in several views of the images, such as their layout and their colour. first yields
-// some samples of the first round, and is iterated more than once; they decide whether real images are compared whole
-// or in tiles. usable marks the samples that have a readable image, and so a score. With fewer than two of those, or of
-// real images, there is no comparison.
-func (s *Stage) CompareViews(
-	ctx context.Context, space *loop.Space, gating *loop.Gating, first, samples iter.Seq2[[]byte, error],
-) (_ []neighbours.Comparison, usable []bool, _ error) {
-	return s.inspector.Compare(ctx, space, gating, description.Stored(first), description.Stored(samples))
-}
-
-// SummariseLabels describes the labels of stored samples, so that a tilt can protect them.
-func (s *Stage) SummariseLabels(ctx context.Context, samples iter.Seq2[[]byte, error]) ([]annotation.Summary, error) {
-	return s.inspector.Summaries(ctx, description.Stored(samples))
-}
-
-// Inspector serves Hone's own coordinator. It does the work of [Stage.Likeness], [Stage.CompareViews] and
-// [Stage.SummariseLabels], but reads only the samples that it has not yet described.
-func (s *Stage) Inspector() *released.Inspector { return s.inspector.Handle() }
+// Inspector compares sets of samples with the reference of the gate likeness, for the tilt. It reads only the samples
+// that the stage has not yet described.
+func (s *Stage) Inspector() *description.Inspector { return &s.inspector }
 
 // likenessReference returns the real images of the built-in gate likeness, once it is loaded.
 func (s *Stage) likenessReference(

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hone/loop"
-	loopsample "hone/loop/sample"
+	"hone/media/description"
 )
 
 // noisySample is a grey image of about that brightness, from 0 to 1, in the low bits of a 16-bit file.
@@ -37,29 +37,19 @@ func TestLikenessIgnoresTheBitDepth(t *testing.T) {
 		for range 40 {
 			c.data["sensor"] = append(c.data["sensor"], noisySample(t, random, brightness[1], bits.real))
 		}
-		var stored [][]byte
+		var generated []description.Sample
 		for i := range 60 {
 			sample := noisySample(t, random, brightness[i%3], bits.samples)
-			b, _, err := loopsample.AppendSample(nil, loop.Name{Domain: loopsample.Train, Round: 1}.Key(), sample.Members)
-			if err != nil {
-				t.Fatal(err)
-			}
-			stored = append(stored, b)
+			generated = append(generated, description.InMemory(sample.Digest, sample.Members))
 		}
-		samples := func(yield func([]byte, error) bool) {
-			for _, b := range stored {
-				if !yield(b, nil) {
-					return
-				}
-			}
-		}
+		samples := description.Listed(generated)
 
 		stage, gating, _ := c.load("likeness", `{"reference":"sensor"}`)
-		single, err := stage.Likeness(t.Context(), c.space, gating, samples)
+		single, err := stage.Inspector().Likeness(t.Context(), c.space, gating, samples)
 		if err != nil {
 			t.Fatal(err)
 		}
-		views, _, err := stage.CompareViews(t.Context(), c.space, gating, samples, samples)
+		views, _, err := stage.Inspector().Compare(t.Context(), c.space, gating, samples, samples)
 		if err != nil {
 			t.Fatal(err)
 		}

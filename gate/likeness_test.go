@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/media/description"
@@ -48,7 +49,7 @@ func TestLikenessWithErasedReferences(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.data["others"] = c.data["others"][:1]
-	_, err = stage.Likeness(t.Context(), c.space, gating, nil)
+	_, err = stage.Inspector().Likeness(t.Context(), c.space, gating, description.Listed(nil))
 	if invalid, ok := errors.AsType[*loop.Error](err); !ok || invalid.Field != "tilt_by" {
 		t.Errorf("%v", err)
 	}
@@ -68,13 +69,10 @@ func TestLikenessIgnoresHeldOutImages(t *testing.T) {
 
 	scores := func(reference string) []float64 {
 		stage, gating, _ := c.load("likeness", `{"reference":"`+reference+`"}`)
-		all, err := stage.Likeness(t.Context(), c.space, gating, func(yield func([]byte, error) bool) {
-			for _, s := range samples {
-				if stored, _, err := sample.AppendSample(nil, loop.Name{Domain: sample.Train, Round: 1}.Key(), s.Members); !yield(stored, err) {
-					return
-				}
-			}
+		set := lists.Map(samples, func(s *Sample) description.Sample {
+			return description.InMemory(sha256.Sum256(s.Members[0].Bytes), s.Members)
 		})
+		all, err := stage.Inspector().Likeness(t.Context(), c.space, gating, description.Listed(set))
 		if err != nil || len(all) != 21 || !math.IsNaN(all[20]) {
 			t.Fatalf("%v, %v; want 20 scores and NaN", all, err)
 		}
@@ -114,7 +112,7 @@ func TestLikenessDescribesTheSamplesThatItJudges(t *testing.T) {
 			}})
 		}
 		untilted := description.Listed([]description.Sample{description.InMemory(loop.Digest{}, judged[0].Members)})
-		_, _, err = description.InspectorOf(stage.Inspector()).Compare(t.Context(), c.space, gating, untilted, description.Listed(stored))
+		_, _, err = stage.Inspector().Compare(t.Context(), c.space, gating, untilted, description.Listed(stored))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -30,8 +30,4 @@
 //   - [hone/internal/supervisor]: running a program so that all its descendants end with it
 //   - [hone/internal/usertext]: turning the bytes of a user's file into text
 //   - [hone/internal/wait]: cancellable waits and exponential backoff
-//
-// The API of packages gate and loop names four types by paths in this folder, so their declarations stay here:
-// [hone/internal/annotation], [hone/internal/description], [hone/internal/quality/neighbours] and
-// [hone/internal/roundnote].
 package internal

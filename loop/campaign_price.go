@@ -53,9 +53,6 @@ func (p *Price) Known() bool { return p.GPUHour > 0 || p.PerMillion != nil }
 // Of returns the cost of millis milliseconds of generator time.
 func (p *Price) Of(millis float64) float64 { return millis / millisPerHour * p.GPUHour }
 
-// Buys returns the hours of generator time that an amount pays for.
-func (p *Price) Buys(money float64) float64 { return statistics.Ratio(money, p.GPUHour) }
-
 // Amount formats an amount of money: "12.50 EUR", "0.0042". An amount below 1 gets two significant digits, in at most
 // nine decimals.
 func (p *Price) Amount(money float64) string {

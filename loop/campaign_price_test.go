@@ -26,8 +26,8 @@ func TestAmount(t *testing.T) {
 	}
 
 	euro := Price{GPUHour: 2.5, Currency: "EUR"}
-	if got := euro.Amount(euro.Of(7_200_000)); got != "5.00 EUR" || euro.Buys(5) != 2 || new(Price).Buys(5) != 0 {
-		t.Errorf("two hours are %s, and 5 EUR buy %v hours", got, euro.Buys(5))
+	if got := euro.Amount(euro.Of(7_200_000)); got != "5.00 EUR" {
+		t.Errorf("two hours are %s", got)
 	}
 }
 

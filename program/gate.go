@@ -44,9 +44,6 @@ type TestSample struct {
 	Used func(loop.Usage)
 }
 
-// Specimen is the former name of [TestSample].
-type Specimen = TestSample
-
 // OpenGate starts the program's first process and waits for its description. The caller must close the Gate.
 func OpenGate(ctx context.Context, o Options) (*Gate, error) {
 	p, err := openPool(ctx, o)

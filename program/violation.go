@@ -37,9 +37,6 @@ type ProtocolViolation struct {
 	sample string
 }
 
-// Breach is the former name of [ProtocolViolation].
-type Breach = ProtocolViolation
-
 func (v *ProtocolViolation) Error() string {
 	s := fmt.Sprintf("expected %s, got %s", v.Expected, v.Got)
 	if v.Rule == RuleMade {

@@ -25,7 +25,6 @@ import (
 	"hone/internal/wait"
 	"hone/lake"
 	"hone/loop"
-	"hone/media/description"
 	"hone/server/alerts"
 	"hone/server/buildinfo"
 	"hone/server/experiments"
@@ -205,7 +204,7 @@ func (p *process) serve(
 		Logger:         o.Logger,
 		Build:          buildinfo.Version(),
 		Auditor:        stage,
-		Inspector:      description.InspectorOf(stage.Inspector()),
+		Inspector:      stage.Inspector(),
 		Packs:          store,
 		Marks:          store,
 		Snapshots:      store.PeriodicSnapshots(),
@@ -277,7 +276,7 @@ func (p *process) serve(
 		TrustedQueries: queries{View: view, internal: true},
 		Judge:          judge,
 		History:        late.history,
-		Descriptions:   description.InspectorOf(stage.Inspector()),
+		Descriptions:   stage.Inspector(),
 		Assets:         assetStore{view, store},
 		Logger:         o.Logger,
 		Version:        buildinfo.Version(),
@@ -296,7 +295,7 @@ func (p *process) serve(
 	monitor := alerts.New(alerts.Options{
 		Leader:  coord,
 		Log:     node,
-		Sources: alertSources(route.NewServer(routeOptions), description.InspectorOf(stage.Inspector()), o),
+		Sources: alertSources(route.NewServer(routeOptions), stage.Inspector(), o),
 		Logger:  o.Logger,
 	})
 	ui := web.New(web.Options{

@@ -74,7 +74,7 @@ func TestDescriptionsAreForgottenAfterAnErasureAndItsPurgeC35(t *testing.T) {
 			return nil, nil
 		}}
 		set := description.Listed([]description.Sample{sample})
-		if _, err := description.InspectorOf(stage.Inspector()).Summaries(t.Context(), set); err != nil {
+		if _, err := stage.Inspector().Summaries(t.Context(), set); err != nil {
 			t.Error(err)
 		}
 		return cached

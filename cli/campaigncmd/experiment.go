@@ -98,7 +98,7 @@ Example:
 }
 
 func showExperiment(c *cli.Context, name string) error {
-	e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, name, c.String("eval-set"))
+	e, err := cmdutil.NewClient(c).Experiment(c.Context, name, c.String("eval-set"))
 	return cmdutil.ShowResult(c, e, err, func(w io.Writer, e *api.Experiment) {
 		if isRepeated(e) {
 			writeSeeds(w, e)

@@ -37,7 +37,7 @@ Example:
 			if err != nil {
 				return err
 			}
-			d, err := cmdutil.RetryingClient(c).DatasetImpactWith(c.Context, name, version, api.ImpactOptions{
+			d, err := cmdutil.RetryingClient(c).DatasetImpact(c.Context, name, version, api.ImpactOptions{
 				With:       second,
 				Line:       c.String("model"),
 				EvalSet:    c.String("eval-set"),

@@ -331,7 +331,7 @@ func TestCopiesOfTheErrorAreLeftOut(t *testing.T) {
 	if len(c.Codes) != 2 || c.Columns[0].Name != "points" || c.Space.Factors[1].Name != "people" {
 		t.Errorf("factors %+v", c.Columns)
 	}
-	if unfit := c.Unfit(); len(unfit) != 1 || unfit[0] != "it says the same as score, of which the error is made" {
+	if unfit, _ := c.Screen(); len(unfit) != 1 || unfit[0] != "it says the same as score, of which the error is made" {
 		t.Errorf("%v", unfit)
 	}
 }

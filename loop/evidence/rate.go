@@ -39,18 +39,6 @@ func (g Grouped) Rate() Interval {
 	return IntervalFromVariance(p, variance, effectiveGroups)
 }
 
-// PairedDifference returns the mean difference between two models on the same rows, with a 95 % confidence
-// interval. Here K sums the per-row differences (-1, 0 or 1). The variance is the between-group variance with
-// half a discordant pair added on each side, so that it is not 0 when the models always agree (Agresti and
-// Min 2005). There must be at least two groups.
-func (g Grouped) PairedDifference() Interval {
-	mean := g.K / g.N
-	squares := max(0, g.KK-2*mean*g.NK+mean*mean*g.NN) * g.Groups / (g.Groups - 1)
-	// NN/N, the mean size of a row's group, is the added discordance. z975 is the normal 97.5 % quantile.
-	halfWidth := z975 * math.Sqrt(squares+g.NN/g.N) / g.N
-	return Interval{Lower: max(-1, mean-halfWidth), Expected: mean, Upper: min(1, mean+halfWidth)}
-}
-
 // Above returns the confidence interval of i minus other, two rates from independent samples (Newcombe 1998).
 func (i Interval) Above(other Interval) Interval {
 	d := i.Expected - other.Expected

@@ -345,7 +345,7 @@ func TestSurveyAtTheExtremes(t *testing.T) {
 		if err != nil || len(s.Findings) > 0 {
 			t.Errorf("%s: %v, %+v", name, err, s)
 		}
-		r.Unfit()
+		r.Screen()
 		r.Draft()
 	}
 
@@ -378,7 +378,7 @@ func TestUnfitFactors(t *testing.T) {
 		r.Codes[3][i] = (r.Codes[2][i] + 1) % 3 // the third one by other names
 	}
 
-	unfit := r.Unfit()
+	unfit, _ := r.Screen()
 	if len(unfit) != 2 || unfit[1] == "" || unfit[3] != "it says the same as f2" {
 		t.Errorf("%v", unfit)
 	}

@@ -22,14 +22,6 @@ const leakThreshold = .9
 // alwaysFailsRate is the mean error above which a level counts as always failing. A loss is compared in its own unit.
 const alwaysFailsRate = .9
 
-// Unfit returns the factors that a search should exclude, by index, each with the reason. A factor is unfit
-// if it leaks the outcome, either alone, like a score, or jointly, like a prediction together with its label.
-// It is also unfit if it duplicates another factor or a column that the errors were computed from.
-func (r *Rows) Unfit() map[int]string {
-	unfit, _ := r.Screen()
-	return unfit
-}
-
 // Leak is a set of factors that explains nearly all of the errors. Either it is the cause
 // of the failures, such as a broken camera, or it is derived from the outcome (target
 // leakage), such as a score. The rows cannot tell which, so a report must show it.
@@ -39,8 +31,11 @@ type Leak struct {
 	Explained float64
 }
 
-// Screen returns the result of [Rows.Unfit] and the leaks that make factors unfit. A prediction paired with
-// its label is unfit but not listed as a leak, because it cannot be a cause.
+// Screen returns the factors that a search should exclude, by index, each with the reason. A factor is unfit if it
+// leaks the outcome, either alone, like a score, or jointly, like a prediction together with its label. It is also
+// unfit if it duplicates another factor or a column that the errors were computed from.
+//
+// Screen also returns the leaks. A prediction paired with its label is not listed as one, because it cannot be a cause.
 func (r *Rows) Screen() (unfit map[int]string, leaks []Leak) {
 	unfit, _, leaks = ScreenFactors(r)
 	return unfit, leaks

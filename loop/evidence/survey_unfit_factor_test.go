@@ -40,7 +40,7 @@ func TestRareFlagsAreNoCopies(t *testing.T) {
 		snow, fog, rain := i%100 == 3, i%100 == 7, i%100 == 7 || i%100 == 8
 		return []string{yes(snow), yes(fog), map[bool]string{true: "ja", false: "nein"}[fog], yes(rain)}, fog || rng.Float64() < .03
 	})
-	if unfit := r.Unfit(); !maps.Equal(unfit, map[int]string{2: "it says the same as fog"}) {
+	if unfit, _ := r.Screen(); !maps.Equal(unfit, map[int]string{2: "it says the same as fog"}) {
 		t.Errorf("%v", unfit)
 	}
 }
@@ -95,7 +95,7 @@ func TestTautologies(t *testing.T) {
 			return []string{yes(glove), yes(rng.IntN(2) == 0)}, low && glove && rng.IntN(2) == 0 || rng.IntN(30) == 0
 		}), nil},
 	} {
-		unfit := test.rows.Unfit()
+		unfit, _ := test.rows.Screen()
 		if got := slices.Sorted(maps.Keys(unfit)); !slices.Equal(got, test.want) {
 			t.Errorf("%s: %v", name, unfit)
 		}
@@ -111,7 +111,7 @@ func TestCopiesOfWhatErrorsAreMadeOf(t *testing.T) {
 	})
 	r := all.Without(map[int]string{2: ""})
 	r.Told = all.Without(map[int]string{0: "", 1: ""})
-	if unfit := r.Unfit(); !maps.Equal(unfit, map[int]string{1: "it says the same as score, of which the error is made"}) {
+	if unfit, _ := r.Screen(); !maps.Equal(unfit, map[int]string{1: "it says the same as score, of which the error is made"}) {
 		t.Errorf("%v", unfit)
 	}
 }

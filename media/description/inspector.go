@@ -5,7 +5,6 @@ import (
 	"context"
 	"math"
 
-	released "hone/internal/description"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/quality/neighbours"
@@ -19,12 +18,6 @@ type Inspector struct {
 	// Read returns those samples of a dataset version whose digest keep accepts.
 	Read func(ctx context.Context, space *loop.Space, r loop.Reference, keep func(loop.Digest) bool) Set
 }
-
-// Handle returns the inspector as package gate exports it. [InspectorOf] is the inverse.
-func (in *Inspector) Handle() *released.Inspector { return &released.Inspector{Value: in} }
-
-// InspectorOf returns the inspector behind a result of [Inspector.Handle].
-func InspectorOf(handle *released.Inspector) *Inspector { return handle.Value.(*Inspector) }
 
 // Compare compares samples with the real images in each view. untilted has some samples of the first round, which
 // decide whether real images are compared whole or in tiles. usable marks the samples that have a readable image, and

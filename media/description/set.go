@@ -6,7 +6,6 @@ import (
 	"iter"
 
 	"hone/loop"
-	"hone/loop/sample"
 	"hone/media/annotation"
 	"hone/media/imagefile"
 	"hone/media/mediafile"
@@ -52,14 +51,6 @@ func SetOf[T any](items iter.Seq2[T, error], convert func(T) (Sample, error)) Se
 			}
 		}
 	}
-}
-
-// Stored returns a set of samples that are given as packs store them.
-func Stored(samples iter.Seq2[[]byte, error]) Set {
-	return SetOf(samples, func(stored []byte) (Sample, error) {
-		_, members, digest, err := sample.ReadSample(stored, sample.MaxSampleBytes)
-		return InMemory(digest, members), err
-	})
 }
 
 // Image decodes a sample's main image and turns it upright. It returns nil if there is no readable image.

@@ -66,8 +66,8 @@ func loadOverview(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	totals := list.Totals
 
+	totals := list.Totals
 	v := overview{
 		Totals: totals,
 		Fleet:  fleet.Totals,

@@ -1,9 +1,9 @@
 package integration
 
 import (
-	"bytes"
 	"fmt"
 	"image/png"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -75,9 +75,14 @@ func checkDashboardRoutes(t *testing.T, c *crew) {
 	if item, err := c.client.ReviewItem(c.ctx, "three", listed[0].Sample); err != nil || item.Digest != listed[0].Digest {
 		t.Errorf("%s is not the name of %s: %v", listed[0].Sample, listed[0].Digest, err)
 	}
-	picture, kind, err := c.client.Thumbnail(c.ctx, listed[0].Digest, api.ThumbnailOptions{})
-	if config, broken := png.DecodeConfig(bytes.NewReader(picture)); err != nil || broken != nil || kind != "image/png" || config.Width != 16 {
-		t.Errorf("thumbnail: %s, %v, %v", kind, err, broken)
+	thumbnail, err := http.Get(c.server + "/v1/samples/" + listed[0].Digest.String() + "/thumbnail")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer thumbnail.Body.Close()
+	kind := thumbnail.Header.Get("Content-Type")
+	if config, err := png.DecodeConfig(thumbnail.Body); err != nil || kind != "image/png" || config.Width != 16 {
+		t.Errorf("thumbnail: %s, %v", kind, err)
 	}
 
 	// Three of four real examples by day fail on a model that is also evaluated on synthetic ones.

@@ -342,7 +342,7 @@ func TestOneVerdictEverywhere(t *testing.T) {
 	c.expect("experiment show x", cmdutil.ExitOK, "x.hone@2 count test 100 80.0%", "hone 80.0 %, control"+loss, scope)
 	c.expect("experiment show x --eval-set pool", cmdutil.ExitOK, gain, warned)
 	c.expect("experiment show x --eval-set tset", cmdutil.ExitFailure)
-	if e, err := c.client.Experiment(c.ctx, "x"); err != nil || math.Abs(e.Arms[1].Models[0].Difference.Expected-.05) > 1e-9 || e.Arms[1].Models[0].Paired != 100 {
+	if e, err := c.client.Experiment(c.ctx, "x", ""); err != nil || math.Abs(e.Arms[1].Models[0].Difference.Expected-.05) > 1e-9 || e.Arms[1].Models[0].Paired != 100 {
 		t.Errorf("the difference is not that of the failure rates: %+v, %v", e, err)
 	}
 	c.expect("dataset impact x.control@2 x.hone@2 --all", cmdutil.ExitOK, "evaluation set test", "x.hone@2 80.0 %, x.control@2"+loss, "light=low 50 84.0% 80.0% -4.0 points")

@@ -79,7 +79,7 @@ func TestRealResultsAreTheHeadline(t *testing.T) {
 		strings.Contains(strings.Join(curves.Notes, " "), "is held out") {
 		t.Errorf("the default curves: %+v, %v", curves, err)
 	}
-	impact, err := c.client.DatasetImpact(c.ctx, "versioned", 1, "versioned@2", "")
+	impact, err := c.client.DatasetImpact(c.ctx, "versioned", 1, api.ImpactOptions{With: "versioned@2"})
 	if err != nil || impact.Origin != "synthetic" || impact.HeldOut ||
 		!strings.Contains(impact.Notes[0], "-18.0 points") {
 		t.Errorf("the default impact: %+v, %v", impact, err)

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	released "hone/internal/quality/neighbours"
 )
 
 // This file scores how much each generated sample resembles a set of real images, in each view (see views.go):
@@ -34,7 +33,16 @@ const (
 )
 
 // Comparison compares samples with real images in one view.
-type Comparison = released.Comparison
+type Comparison struct {
+	View string
+	// Scores says for each sample how much denser real images are around it than other samples.
+	Scores []float64
+	// Gap is how well such scores tell real images from samples, as 2 AUC - 1. It is 0 unless it is significant.
+	Gap float64
+	// Spread is how much more the samples vary than the real images, and Remoteness how much farther the real images
+	// are from the samples than those are from each other. Both are ratios of median squared distances, or NaN.
+	Spread, Remoteness float64
+}
 
 // Compare compares at least two samples with at least two real images, in each view.
 func Compare(samples, real []*Views) []Comparison {

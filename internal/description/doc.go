@@ -1,2 +1,0 @@
-// Package description declares a type at the path by which a released API names it. See [hone/media/description].
-package description

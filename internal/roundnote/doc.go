@@ -1,2 +1,0 @@
-// Package roundnote declares a type of [hone/loop/roundnote] at the path by which released APIs name it.
-package roundnote
