@@ -93,7 +93,7 @@ func TestAFileThatIsSentStaysWithinTheWorkersFolder(t *testing.T) {
 func TestTheRefusalOfAnOversizedProjectNamesItsLargestFiles(t *testing.T) {
 	m := &Manifest{Files: []InputFile{{Path: "a.py", Bytes: 1}, {Path: "scan.ply", Bytes: MaxBytes}}}
 
-	if err := m.CheckSize(); err == nil || !strings.Contains(err.Error(), "largest are scan.ply (1.0 GiB)") {
+	if err := m.CheckSize(); err == nil || !strings.Contains(err.Error(), "largest are scan.ply (1.00 GiB)") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -203,7 +203,7 @@ func TestImportHostile(t *testing.T) {
 		options Options
 		want    []string
 	}{
-		"2 GiB":                   {map[string]string{"in/x.bin": "sparse"}, "in", Options{}, []string{`"x.bin" has 2.0 GiB; a sample has at most 64.0 MiB`}},
+		"2 GiB":                   {map[string]string{"in/x.bin": "sparse"}, "in", Options{}, []string{`"x.bin" has 2.00 GiB; a sample has at most 64.0 MiB`}},
 		"a path with ..":          {map[string]string{"in/t.csv": one("../x.png"), "x.png": "P"}, "in/t.csv", Options{}, []string{"line 2, column path", "is outside", "--root"}},
 		"an absolute path":        {map[string]string{"in/t.csv": one("/etc/hostname")}, "in/t.csv", Options{}, []string{"is outside"}},
 		"a missing file":          {map[string]string{"t.csv": one("1.png")}, "t.csv", Options{}, []string{`t.csv, line 2: there is no file "1.png"`}},

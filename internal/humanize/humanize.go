@@ -6,16 +6,12 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	gohumanize "github.com/dustin/go-humanize"
 )
 
 // Thousands formats 12345 as 12,345.
-func Thousands[T int | int64 | uint64](n T) string {
-	s := fmt.Sprint(n)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func Thousands[T int | int64 | uint64](n T) string { return gohumanize.Comma(int64(n)) }
 
 // Plural returns the form of a regular noun that follows the number n.
 func Plural[T int | int64 | uint64 | float64](n T, noun string) string {
@@ -101,18 +97,12 @@ func FailureRate(x float64) string {
 	return Percent(x)
 }
 
-// Size formats a byte count in binary units, such as 1.5 MiB.
+// Size formats a byte count in binary units, with three digits, such as 1.50 MiB.
 func Size(bytes int64) string {
-	switch {
-	case bytes < 1<<10:
+	if bytes < gohumanize.KiByte {
 		return fmt.Sprintf("%d bytes", bytes)
-	case bytes < 1<<20:
-		return fmt.Sprintf("%.1f KiB", float64(bytes)/(1<<10))
-	case bytes < 1<<30:
-		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
-	default:
-		return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
 	}
+	return gohumanize.IBytesN(uint64(bytes), 3)
 }
 
 // Printable puts s on one line and strips control characters, so that untrusted text cannot pass for this program's own

@@ -48,8 +48,8 @@ func TestNumbers(t *testing.T) {
 		Percent(.04567):      "4.57%",
 		Percent(.0000456):    "0.0046%",
 		Size(1023):           "1023 bytes",
-		Size(1 << 10):        "1.0 KiB",
-		Size(5 << 29):        "2.5 GiB",
+		Size(1 << 10):        "1.00 KiB",
+		Size(5 << 29):        "2.50 GiB",
 	} {
 		if got != want {
 			t.Errorf("%s, want %s", got, want)
