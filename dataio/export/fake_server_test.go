@@ -85,6 +85,9 @@ func newFakeServer(t *testing.T, n, later, size int) *fakeServer {
 	mux.HandleFunc("GET /v1/campaigns/loop", func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(api.Campaign{Name: "loop", Policy: "plain@1", Generator: "g", Seed: 7, Document: "name: loop\n"})
 	})
+	for _, part := range []string{"assets", "provenance"} {
+		mux.HandleFunc("GET /v1/datasets/loop/2/"+part, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("{}")) })
+	}
 	mux.HandleFunc("POST /v1/samples", s.serveSamples)
 	s.Server = httptest.NewServer(mux)
 	t.Cleanup(s.Close)

@@ -238,7 +238,7 @@ type column struct {
 }
 
 // classFeature returns the type of a factor or label: a class whose names are its levels in the space's order, or
-// string if the server is too old to send the levels.
+// string if the header lists no levels.
 func classFeature(h *api.RowsHeader, name string, extraNames ...string) *feature {
 	if len(h.Levels[name]) == 0 {
 		return &feature{Type: "string"}

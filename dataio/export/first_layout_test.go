@@ -14,7 +14,7 @@ import (
 func TestAnExportInTheFirstLayoutIsRefused(t *testing.T) {
 	for _, metadata := range []string{descriptionFile, journalFile} {
 		s := newFakeServer(t, 20, 20, 10)
-		o := Options{Dir: t.TempDir(), Format: "webdataset"}
+		o := Options{Dir: t.TempDir(), Format: "webdataset", ShardSamples: 10, ShardBytes: 1 << 20}
 		head := `{"hone":"export/1","dataset":"loop@2","manifest_sha256":"` + s.header.Manifest.String() + `","format":"webdataset"}`
 		for name, content := range map[string]string{metadata: head + "\n", "loop-000000.tar": "samples"} {
 			if err := os.WriteFile(filepath.Join(o.Dir, name), []byte(content), 0o666); err != nil {

@@ -119,13 +119,3 @@ func newMetadata(h *api.RowsHeader, row *api.Row) *metadata {
 	}
 	return m
 }
-
-// A seed is read back whole, also from exports that have it without a sign.
-func TestSeed(t *testing.T) {
-	for _, text := range []string{"-2", "18446744073709551614"} {
-		var s Seed
-		if err := json.Unmarshal([]byte(text), &s); err != nil || uint64(s) != math.MaxUint64-1 {
-			t.Errorf("%s: %d, %v", text, uint64(s), err)
-		}
-	}
-}

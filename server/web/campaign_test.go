@@ -70,7 +70,7 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 	return newUI(map[string]any{
 		route: api.Campaign{Name: "c", State: api.CampaignRunning, Owner: "vision", Space: "s@1", Policy: "p@1", Round: 1, Rounds: 3, Sequence: 7,
 			Proposal: &api.Proposal{Round: 2, Serial: 2, State: api.ProposalWaiting, Digest: preview.Digest}},
-		"GET /v1/campaigns":         api.CampaignList{Campaigns: []api.CampaignSummary{{Name: "c", Progress: &api.CampaignProgress{}}}},
+		"GET /v1/campaigns":         api.CampaignList{Totals: new(api.CampaignTotals), Campaigns: []api.CampaignSummary{{Name: "c", Progress: &api.CampaignProgress{}}}},
 		"GET /v1/spaces/s":          api.Definition{Name: "s", Version: 1, Owner: "vision", Document: "name: s\nfactors: [{name: part, levels: {" + strings.Join(levels, ", ") + "}}]"},
 		"GET /v1/spaces/s/drift":    api.Drift{Space: "s", Factors: []api.FactorDrift{{Factor: "part", Drifted: true, Levels: make([]api.LevelDrift, n)}}},
 		"GET /v1/policies/p":        api.Definition{Name: "p", Version: 1, Owner: "vision", Document: "name: p\nbans: [" + strings.Join(overrides, ", ") + "]"},

@@ -18,7 +18,9 @@ func TestTheOverviewDefersAccuracy(t *testing.T) {
 			"GET /v1/fleet":     api.Fleet{},
 			"GET /v1/attention": api.AttentionList{},
 			"GET /v1/campaigns": limited(100, func(i int) api.CampaignSummary { return api.CampaignSummary{Name: fmt.Sprint("c", i)} },
-				func(page []api.CampaignSummary) any { return api.CampaignList{Campaigns: page, Total: 100} }),
+				func(page []api.CampaignSummary) any {
+					return api.CampaignList{Campaigns: page, Total: 100, Totals: new(api.CampaignTotals)}
+				}),
 		}
 
 		var requests atomic.Int64

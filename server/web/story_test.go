@@ -46,7 +46,7 @@ func newExperimentUI(state string) (*Handler, *fakeAPI, *api.Decision) {
 	}
 	f.set("GET /v1/campaigns", func(_ http.ResponseWriter, r *http.Request) any {
 		differs := func(c api.CampaignSummary) bool { return !strings.Contains(c.Name, r.FormValue("name")) }
-		return api.CampaignList{Campaigns: slices.DeleteFunc(slices.Clone(list.Campaigns), differs)}
+		return api.CampaignList{Campaigns: slices.DeleteFunc(slices.Clone(list.Campaigns), differs), Totals: new(api.CampaignTotals)}
 	})
 
 	alone := api.SliceCurves{
