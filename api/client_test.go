@@ -401,7 +401,7 @@ func TestSQLDigits(t *testing.T) {
 	}
 }
 
-// An older server lacks tables that a newer program asks for, and the error says what to do.
+// A server of 0.7 may lack tables that this program asks for, and the error says what to do.
 func TestOwnSQLOnOlderServer(t *testing.T) {
 	detail := "Catalog Error: Table with name holds does not exist!"
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -186,7 +186,8 @@ func (r *productionRun) startFurtherWorker(ctx context.Context, hosted *Hosted) 
 	if err != nil || r.ws.Generator == "" {
 		return func() {}, err
 	}
-	fleet, _ := r.ws.Client.CodeWorkers(ctx, r.ws.BaseCampaign.Space, hosted.Campaign.Generator) // an older server has none
+	// The error is ignored: the server may have no code under the generator's name.
+	fleet, _ := r.ws.Client.CodeWorkers(ctx, r.ws.BaseCampaign.Space, hosted.Campaign.Generator)
 	mayNeedFiles := fleet.LacksFiles && fleet.Owner != "" && caller.Owns(fleet.Owner) &&
 		hosted.Campaign.GeneratorVersion == ""
 	if caller.Role != api.RoleOperator && !mayNeedFiles {

@@ -25,12 +25,3 @@ func TestACodeDoesNotDependOnTheMessage(t *testing.T) {
 		checkCode(t, api.ProblemFrom(errcode.With(code, loop.Conflict("name", "reworded; choose another"))), code)
 	}
 }
-
-func TestARefusedFieldIsRecognisedByItsLocation(t *testing.T) {
-	for location, want := range map[string]bool{"body.terms": true, "body.terms.history": true, "terms": true, "body.arms": false} {
-		err := api.NewProblem(422, "the terms are not at fault", api.Mistake{Location: location, Message: "unexpected property"})
-		if got := RefusesField(err, "terms"); got != want {
-			t.Errorf("%s: got %v", location, got)
-		}
-	}
-}

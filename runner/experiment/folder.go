@@ -36,8 +36,10 @@ func (r *experimentRun) saveFolder(ctx context.Context, result *Result, figures 
 	}
 	dir := project.ResultsDir(result.Campaign)
 
-	// The error is ignored: an older server has no label requests.
-	requests, _ := r.ws.Client.LabelRequests(ctx, r.ws.BaseCampaign.Space, false)
+	requests, err := r.ws.Client.LabelRequests(ctx, r.ws.BaseCampaign.Space, false)
+	if err != nil {
+		return err
+	}
 	labels, err := results.Labels(ctx, r.ws.Client, requests)
 	if labels != nil {
 		err = renameio.WriteFile(filepath.Join(dir, "labels.csv"), labels, 0o644)
@@ -137,8 +139,7 @@ func (r *experimentRun) addCommands(result *Result) {
 	}
 
 	isBetter := func(v api.Verdict) bool { return v.Conclusion == verdicts.Better && v.Arm != arms.LabelsAlone }
-	isServerTooOld := r.record != nil && r.record.terms == nil
-	if isServerTooOld || (isWorse && !slices.ContainsFunc(result.FurtherArms, isBetter)) {
+	if isWorse && !slices.ContainsFunc(result.FurtherArms, isBetter) {
 		return
 	}
 	result.MakeCommand = fmt.Sprintf("%shone make --from %s -n %d", prefix, r.ws.Entry.Name, r.ws.BaseCampaign.Samples)

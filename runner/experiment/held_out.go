@@ -55,7 +55,7 @@ func (s *schedule) describeModel(ctx context.Context, j project.Job) error {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err != nil { // as with an older server; the verdict is still valid for examples that are held out
+	if err != nil { // the verdict is still valid for examples that are held out
 		s.ws.Warnf("It is unknown whether the examples of %s are held out: %v.", j.Campaign, err)
 		return nil
 	}

@@ -2,7 +2,6 @@ package experiment
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -11,8 +10,6 @@ import (
 	"hone/api/problemcode"
 	"hone/dataio/export"
 	"hone/internal/errcode"
-	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/arms"
 	"hone/runner/training/trainer"
 	"hone/runner/userdata/photos"
@@ -25,12 +22,12 @@ import (
 type experimentRecord struct {
 	client *api.Client
 	plan   api.ExperimentPlan
-	// stopHeartbeats returns once no heartbeat is in flight. It is nil if the server is too old to keep records.
+	// stopHeartbeats returns once no heartbeat is in flight. It is nil unless begin has succeeded.
 	stopHeartbeats func()
 
-	// mu guards terms, which is nil if the server is too old to keep them. changed wakes the heartbeat that sends them.
+	// mu guards terms. changed wakes the heartbeat that sends them.
 	mu      sync.Mutex
-	terms   *api.ExperimentTerms
+	terms   api.ExperimentTerms
 	changed chan struct{}
 }
 
@@ -81,7 +78,7 @@ func (r *experimentRun) recordExperiment(ctx context.Context) error {
 		State:      api.ExperimentRunning,
 		Training:   r.describeTraining(),
 	}
-	r.record = &experimentRecord{client: r.ws.Client, plan: plan, terms: &terms, changed: make(chan struct{}, 1)}
+	r.record = &experimentRecord{client: r.ws.Client, plan: plan, terms: terms, changed: make(chan struct{}, 1)}
 	if !r.ws.IsEmbedded() {
 		r.ws.History.OnSave = func() { r.record.update(func(t *api.ExperimentTerms) { t.History = r.ws.Entry.Shared() }) }
 	}
@@ -110,21 +107,7 @@ func (r *experimentRun) nextTerms(ctx context.Context) (api.ExperimentTerms, err
 
 // begin records that the experiment is running. It calls fail if another machine takes the experiment over.
 func (e *experimentRecord) begin(ctx context.Context, fail func(error)) error {
-	err := e.put(ctx)
-	if problemcode.RefusesField(err, "terms") {
-		e.terms = nil
-		err = e.put(ctx)
-	}
-
-	lacksRoute := errors.Is(err, loop.ErrNotFound)
-	switch {
-	case e.plan.Training.Before != "" && (lacksRoute || problemcode.RefusesField(err, "training")):
-		return fmt.Errorf("the key before needs a server of this release: %w", err)
-	case lacksRoute && len(e.plan.Arms) == 2:
-		return nil
-	case lacksRoute:
-		return errors.New("the key arms needs a newer server: upgrade it")
-	case err != nil:
+	if err := e.put(ctx); err != nil {
 		return fmt.Errorf("record the experiment: %w", err)
 	}
 
@@ -166,9 +149,7 @@ func (e *experimentRecord) sendHeartbeats(ctx context.Context, stop <-chan struc
 func (e *experimentRecord) put(ctx context.Context) error {
 	plan := e.plan
 	e.mu.Lock()
-	if e.terms != nil {
-		plan.Terms = new(*e.terms)
-	}
+	plan.Terms = new(e.terms)
 	e.mu.Unlock()
 	return e.client.PutExperiment(ctx, plan)
 }
@@ -177,10 +158,7 @@ func (e *experimentRecord) put(ctx context.Context) error {
 func (e *experimentRecord) update(change func(*api.ExperimentTerms)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.terms == nil {
-		return
-	}
-	change(e.terms)
+	change(&e.terms)
 	select {
 	case e.changed <- struct{}{}:
 	default:
@@ -200,7 +178,7 @@ func (e *experimentRecord) noteClasses(campaign string, numbering export.Numberi
 
 // format returns the layout of the training data, or "" if it is unknown. e may be nil.
 func (e *experimentRecord) format() (format string) {
-	if e == nil || e.terms == nil {
+	if e == nil {
 		return ""
 	}
 	e.mu.Lock()
@@ -232,10 +210,6 @@ func (e *experimentRecord) abandon(ctx context.Context, isInterrupted bool) {
 
 // verdicts returns the verdict on each arm after the control, over the run's seeds or over all finished ones.
 func (e *experimentRecord) verdicts(ctx context.Context, allSeeds bool) (all []api.Verdict, _ error) {
-	if e.stopHeartbeats == nil {
-		return e.compareOnOlderServer(ctx)
-	}
-
 	for _, arm := range e.plan.Arms[1:] {
 		options := api.VerdictOptions{Arm: arm}
 		if !allSeeds {
@@ -248,18 +222,6 @@ func (e *experimentRecord) verdicts(ctx context.Context, allSeeds bool) (all []a
 		all = append(all, verdict)
 	}
 	return all, nil
-}
-
-func (e *experimentRecord) compareOnOlderServer(ctx context.Context) ([]api.Verdict, error) {
-	pairs := lists.Tabulate(e.plan.Seeds, func(seed int) verdicts.Pair { return e.pair(arms.Hone, seed) })
-	result, err := verdicts.Campaigns(ctx, e.client, pairs, "")
-	if err == nil {
-		err = result.Explain(ctx)
-	}
-
-	verdict := result.Verdict(verdicts.ArmTitle(arms.Hone), arms.Control)
-	verdict.Outlook = result.Outlook()
-	return []api.Verdict{verdict}, err
 }
 
 // pair returns an arm's campaign for a seed, and its control.

@@ -55,7 +55,7 @@ type Result struct {
 	description *report.Experiment
 }
 
-// Description returns the first part of the report. It is nil without a verdict, or if the server is too old.
+// Description returns the first part of the report. It is nil without a verdict.
 func (r *Result) Description() *report.Experiment { return r.description }
 
 // Fields returns the run's cost, files and commands, each after its name. Some may be empty.

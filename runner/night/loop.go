@@ -116,9 +116,6 @@ func openLoop(ctx context.Context, opening workspace.Request, action func(contex
 }
 
 func (r *loopRun) readRecord(ctx context.Context) error {
-	if _, err := r.ws.Client.Loops(ctx); errors.Is(err, loop.ErrNotFound) {
-		return errors.New("a nightly loop needs a server of this release: upgrade it")
-	}
 	record, err := r.ws.Client.Loop(ctx, r.name)
 	if err != nil && !errors.Is(err, loop.ErrNotFound) {
 		return err

@@ -30,7 +30,7 @@ func (w *Workspace) IdentifyCluster(ctx context.Context) error {
 	return err
 }
 
-// StoredTerms returns an experiment's terms. They are zero if it has not begun, or if the server is too old.
+// StoredTerms returns an experiment's terms. They are zero if it has not begun.
 func StoredTerms(ctx context.Context, client *api.Client, name string) (api.ExperimentTerms, error) {
 	terms, err := client.ExperimentTerms(ctx, name)
 	if errors.Is(err, loop.ErrNotFound) {
@@ -82,10 +82,6 @@ func (w *Workspace) sharedExperiments(ctx context.Context) ([]api.ExperimentSumm
 		return nil, err
 	}
 	list, err := w.Client.Experiments(ctx, api.ListQuery{Search: w.BaseCampaign.Name})
-	if errors.Is(err, loop.ErrNotFound) { // the server is too old
-		return nil, nil
-	}
-
 	return lists.Filter(list.Experiments, func(e api.ExperimentSummary) bool {
 		mayChange := len(caller.Owners) == 0 || slices.Contains(caller.Owners, e.Owner)
 		return mayChange && e.Project == w.BaseCampaign.Name && e.Space == w.BaseCampaign.Space

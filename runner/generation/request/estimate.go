@@ -80,7 +80,7 @@ func Measure(
 
 	// Measure the samples that were made with the same settings or, if there are none, all of the generator's.
 	latest, err := measureLatest(queryCtx, server, schema, generator, hasSettings(settings), status.Sequence)
-	if latest.Samples == 0 { // also the case if the server is too old to record settings
+	if latest.Samples == 0 {
 		latest, err = measureLatest(queryCtx, server, schema, generator, "true", status.Sequence)
 		e.OtherSettings = latest.Samples > 0
 	}
