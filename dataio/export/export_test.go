@@ -170,6 +170,13 @@ func TestExportRefusals(t *testing.T) {
 		}
 		return dir
 	}
+	about := func(name, content string) string {
+		dir := t.TempDir()
+		if err := os.Rename(in(name, content), dir+aboutSuffix); err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
 	whole := t.TempDir()
 	o.Dir = whole
 	if _, err := s.export(t, o); err != nil {
@@ -181,13 +188,13 @@ func TestExportRefusals(t *testing.T) {
 		want   string
 	}{
 		"a stranger's directory":    {in("thesis.tex", "precious"), nil, `is not empty (it contains "thesis.tex")`},
-		"a stranger's dataset.json": {in(descriptionFile, "{}"), nil, "was not written by hone export"},
-		"a stranger's journal":      {in(journalFile, "nonsense\n"), nil, "is not an export journal"},
+		"a stranger's dataset.json": {about(descriptionFile, "{}"), nil, "was not written by hone export"},
+		"a stranger's journal":      {about(journalFile, "nonsense\n"), nil, "is not an export journal"},
 		"another format":            {whole, func(o *Options) { o.Format = "parquet" }, "holds loop@2 as webdataset, shuffled by 0, with shards of up to 10 samples"},
 		"another order":             {whole, func(o *Options) { o.Order = OrderManifest }, "use the same options"},
 		"other shards":              {whole, func(o *Options) { o.ShardSamples = 5 }, "use the same options"},
-		"another version":           {in(descriptionFile, `{"hone":"export/2","dataset":"loop@1","format":"webdataset"}`), nil, "holds loop@1"},
-		"another one that is begun": {in(journalFile, `{"hone":"export/2","dataset":"loop@1"}`+"\n"), nil, "holds loop@1"},
+		"another version":           {about(descriptionFile, `{"hone":"export/2","dataset":"loop@1","format":"webdataset"}`), nil, "holds loop@1"},
+		"another one that is begun": {about(journalFile, `{"hone":"export/2","dataset":"loop@1"}`+"\n"), nil, "holds loop@1"},
 	} {
 		before := files(t, c.dir)
 		o := o
