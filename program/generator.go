@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"hone/dataio/behaviours"
 	"hone/internal/fulldisk"
 	"hone/internal/lists"
 	"hone/loop"
@@ -60,8 +59,6 @@ type Unit struct {
 	Used  func(loop.Usage)
 	Waits func(reason string)
 
-	// behaviours is set by Make: see child.WithOutputVersion.
-	behaviours behaviours.Output
 	// keepsCallFiles is set by Make: see child.WithCallFiles.
 	keepsCallFiles bool
 	// hadWarmCall is set by the calls of a script.
@@ -177,7 +174,6 @@ func (g *Generator) DownUntil() time.Time {
 // It may be called concurrently, and blocks while all processes are busy. If emit fails, Make returns that error and
 // emits no more. A *ProtocolViolation means that the program is at fault.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
-	u.behaviours = child.OutputBehaviours(ctx)
 	u.keepsCallFiles = child.KeepsCallFiles(ctx)
 	if source := g.pool.o.Assets; source != nil {
 		u.Samples = slices.Clone(u.Samples)

@@ -23,7 +23,7 @@ func (s *script) addAttributes(u *Unit, samples []Sample, rows []map[string]any)
 		for factor, asset := range sample.Assets {
 			attributes := lists.SortedKeys(asset.Attributes)
 			hasOwn := slices.ContainsFunc(attributes, func(name string) bool { return !measuredAttributes[name] })
-			if !hasOwn || u.behaviours.OmitsAssetAttributes {
+			if !hasOwn {
 				continue
 			}
 			for _, attribute := range attributes {

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"hone/dataio/behaviours"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/callfiles"
@@ -51,26 +50,13 @@ func TestATableThatCannotBeReadStaysAFileOfItsSample(t *testing.T) {
 	}
 }
 
-func TestTheFirstReadingKeepsTheFirstSamplesAndReadsNoTable(t *testing.T) {
-	g := openScript(t, `: {count}; for i in 0 1 2 3 4; do printf $i > {dir}/$i.png; printf label,x1,y1,x2,y2 > {dir}/$i.csv; done`)
-
-	got, err := makeUnit(child.WithOutputVersion(t.Context(), behaviours.FirstOutput), g, blockUnit())
-
-	if err != nil || got[0] != "file.csv=label,x1,y1,x2,y2;image.png=0;" {
-		t.Errorf("got %q, %v", got, err)
-	}
-}
-
-func TestOnlyANewExperimentGetsTheRowsOfATable(t *testing.T) {
+func TestASampleGetsItsRowsOfATable(t *testing.T) {
 	g := openScript(t, `: {count}; cd {dir}; echo file,yaw > a.csv
 		for i in 0 1 2 3 4; do printf $i > $i.png; echo $i.png,1.5 >> a.csv; done`)
 
-	earlier := child.WithOutputVersion(t.Context(), behaviours.RandomSurplus)
-	for ctx, hasRows := range map[context.Context]bool{t.Context(): true, earlier: false} {
-		got, err := makeUnit(ctx, g, blockUnit())
-		if err != nil || strings.Contains(got[0], `rows.json=[{"yaw":1.5}]`) != hasRows {
-			t.Errorf("got %q, %v", got, err)
-		}
+	got, err := makeUnit(t.Context(), g, blockUnit())
+	if err != nil || !strings.Contains(got[0], `rows.json=[{"yaw":1.5}]`) {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 

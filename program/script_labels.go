@@ -21,17 +21,10 @@ import (
 )
 
 // This file turns a generator's own labels into standard ones, and the folder of a block into samples. A block's samples
-// get only the standard labels. A folder that is one sample keeps all its files, as it does in every release.
+// get only the standard labels. A folder that is one sample keeps all its files.
 
 func (o *scriptOutput) search(dir string, paths, levels []string) *folder.Search {
-	search := &folder.Search{Files: os.DirFS(dir), Paths: paths, Levels: levels, Names: o.names}
-	if o.unit.behaviours.SkipsOptionalFormats {
-		search.Skip = slices.Clone(folder.OptionalFormats)
-	}
-	if o.unit.behaviours.SkipsRows {
-		search.Skip = append(search.Skip, folder.FormatRows)
-	}
-	return search
+	return &folder.Search{Files: os.DirFS(dir), Paths: paths, Levels: levels, Names: o.names}
 }
 
 // addLabels adds labels to a sample's files, unless it has its own of those names.
@@ -145,8 +138,7 @@ func (o *scriptOutput) readBlock(dir string, c scriptCall, seed uint64, levels [
 	}
 
 	// Both the names and the order of writing may follow the labels, so the first samples would be a biased choice.
-	keepsFirst := o.unit.behaviours.KeepsFirstOfSurplus && b.patterns["class"] == ""
-	if len(b.Samples) > c.count && !keepsFirst {
+	if len(b.Samples) > c.count {
 		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(b.Samples), reflect.Swapper(b.Samples))
 	}
 	o.callFiles = o.filesOfBlock(b)
@@ -158,7 +150,7 @@ func (o *scriptOutput) readBlock(dir string, c scriptCall, seed uint64, levels [
 // readable. A run whose format needs objects then stops at its first sample.
 func (s *script) readOutput(search *folder.Search, texts map[string]string) (*folder.Output, error) {
 	without := *search
-	without.Skip = slices.Concat(search.Skip, folder.OptionalFormats)
+	without.Skip = folder.OptionalFormats
 
 	output, err := folder.ReadOutput(search, texts)
 	if err == nil && output.Format != "" {

@@ -5,10 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"hone/dataio/behaviours"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/program/child"
 )
 
 // rowsUnit is one block of three samples, with the seeds 1000 to 1002 and the lights low, day and low.
@@ -49,16 +47,6 @@ func TestEachRowOfATableIsASample(t *testing.T) {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})
-	}
-}
-
-func TestTheFirstReadingTakesATableForOneSample(t *testing.T) {
-	g := openScript(t, `seq 0 {count} >{dir}/rows.csv`)
-
-	got, err := makeUnit(child.WithOutputVersion(t.Context(), behaviours.FirstOutput), g, rowsUnit())
-
-	if err != nil || got[0] != "file.csv=0\n1\n2\n3\n;" {
-		t.Errorf("got %q, %v", got, err)
 	}
 }
 

@@ -28,8 +28,7 @@ var (
 // findTable returns the rows in a call's folder, if they are its samples.
 func (o *scriptOutput) findTable(dir string, c scriptCall) (rows []records.Record, isFound bool, _ error) {
 	pattern := o.command.Files["rows"]
-	mayHaveTable := (o.loops || o.perUnit) && len(o.command.Files) == 0 &&
-		!o.unit.behaviours.TakesTableAsSample && !o.writesFiles.Load()
+	mayHaveTable := (o.loops || o.perUnit) && len(o.command.Files) == 0 && !o.writesFiles.Load()
 	if pattern == "" && !mayHaveTable {
 		return nil, false, nil
 	}

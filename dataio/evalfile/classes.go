@@ -66,11 +66,10 @@ func (r *reading) format() string {
 
 func (r *reading) truthOptions() realdata.Options {
 	return realdata.Options{
-		Format:     r.format(),
-		EvalSet:    r.EvalSet,
-		Space:      r.space,
-		Masks:      r.Masks,
-		Behaviours: r.Version.Behaviours().Data,
+		Format:  r.format(),
+		EvalSet: r.EvalSet,
+		Space:   r.space,
+		Masks:   r.Masks,
 	}
 }
 

@@ -17,8 +17,7 @@
 // Predictions get their labels in labels.go and truth_table.go, and omissions.go adds a failure for each example
 // of the ground truth that the file omits.
 //
-// Package aggregate has the names of the outcomes that identify no example. An experiment keeps the [Version] of these
-// rules with which it began.
+// Package aggregate has the names of the outcomes that identify no example.
 //
 // # Failures
 //

@@ -136,7 +136,7 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 }
 
 func (r *reading) hasTruthTable() bool {
-	return r.folders == nil && records.IsTable(r.GroundTruth) && !r.behaviours().IgnoresTruthTables
+	return r.folders == nil && records.IsTable(r.GroundTruth)
 }
 
 // completeLabels takes missing labels from the ground truth's table, or else from the rows' files and factors.

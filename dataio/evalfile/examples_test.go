@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"hone/dataio/behaviours"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/tests/long"
@@ -143,15 +142,6 @@ func TestPredictionsUnderOtherHeadingsGetARemedyThatWorks(t *testing.T) {
 	trials["in another language"] = trial{content: "Datei,Soll,Ist" + rows, says: "Its columns are Datei, Soll, Ist"}
 
 	runTrials(t, trials)
-}
-
-func TestAnExperimentKeepsTheRulesOfItsFirstReader(t *testing.T) {
-	first := func(o *Options) { o.Version = behaviours.RowsAndLogs }
-
-	runTrials(t, map[string]trial{
-		"a count":       {content: "label,prediction,count\nbolt,bolt,9\nbolt,screw,1\n", change: first, want: "bolt 1/2"},
-		"class numbers": {content: "label,prediction\n0,0\n1,2\n2,2\n", change: first, want: "0 1/1 1 0/1 2 1/1"},
-	})
 }
 
 func TestRowsAreSelectedFromCSV(t *testing.T) {

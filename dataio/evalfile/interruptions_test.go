@@ -2,8 +2,6 @@ package evalfile
 
 import (
 	"testing"
-
-	"hone/dataio/behaviours"
 )
 
 func TestNoPrintedTableSilentlyReplacesAnother(t *testing.T) {
@@ -46,12 +44,6 @@ func TestNoPrintedTableSilentlyReplacesAnother(t *testing.T) {
 			content: earlier + replaced(header, "100%", "50%") + warning + header + first + rest,
 			change:  printed("Test {table}"),
 			want:    complete,
-		},
-		"an experiment that has skipped such tables": {
-			content: header + warning + first + rest,
-			change:  func(o *Options) { o.Version = behaviours.Summaries },
-			want:    complete,
-			warns:   "--fresh",
 		},
 	}
 	for name, c := range trials {

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 
-	"hone/dataio/behaviours"
 	"hone/dataio/groundtruth"
 	"hone/dataio/outcomes"
 	"hone/dataio/realdata"
@@ -53,8 +52,6 @@ type Options struct {
 	Classes []string
 	// SkipsUnlabelled leaves out the rows of examples that have no label yet.
 	SkipsUnlabelled bool
-	// Version is that of the experiment, or 0 for the latest. It needs Training.
-	Version behaviours.Version
 	// Training is nil unless `hone run` has trained the model.
 	Training *Training
 }
@@ -123,15 +120,12 @@ type reading struct {
 	unselected []string
 }
 
-func (r *reading) behaviours() behaviours.Results { return r.Version.Behaviours().Results }
-
 // Read converts the file at path. After an error, the results have only notes, which may explain it.
 func Read(ctx context.Context, path string, options Options) (*Results, error) {
 	r := &reading{Options: options, source: path, path: path, space: options.Columns.Space, results: new(Results)}
 	r.results.Name = cmp.Or(options.Table.Name, path)
 	r.reader = summary.NewReader(r.space, options.Columns.Metrics, options.Table.Rename)
 	r.reader.UsesFlags = options.Training == nil
-	r.reader.IgnoresHarness = r.behaviours().IgnoresHarness
 	r.reader.Set = humanize.Unversioned(options.SetName)
 	defer os.Remove(r.selectionFile())
 
@@ -195,11 +189,6 @@ func (r *reading) read(ctx context.Context) error {
 	}
 	if holdsOutcomes && openErr == nil && r.hasPoints(table) {
 		return r.wrap(r.readPointTable(ctx, table))
-	}
-	if holdsOutcomes && openErr == nil && r.behaviours().ReadsRowsFirst {
-		if isRead, err := r.readRowsOrLog(ctx, table); isRead {
-			return err
-		}
 	}
 
 	isKeyed := openErr == nil && r.mayHaveClassesAsKeys(table, head)

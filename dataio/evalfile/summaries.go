@@ -74,7 +74,7 @@ func (r *reading) readPrinted() (*summary.Summary, error) {
 func (r *reading) mayBeOfHarness(head string) bool {
 	isPath := func(name string) bool { return strings.Contains(name, ".") && strings.Contains(name, ",") }
 	isChosen := cmp.Or(r.Table.Sheet, "results") != "results" || slices.ContainsFunc(r.Table.Rename, isPath)
-	return !isChosen && !r.reader.IgnoresHarness && strings.Contains(head, `"results"`) && strings.Contains(head, `"alias"`)
+	return !isChosen && strings.Contains(head, `"results"`) && strings.Contains(head, `"alias"`)
 }
 
 func (r *reading) readHarness() (*summary.Summary, error) {
@@ -289,11 +289,6 @@ func (r *reading) writeSummary(s *summary.Summary, err error) error {
 	}
 	r.results.Kind = s.Description()
 	r.results.Add(s.Remarks)
-	if s.IsInterrupted && r.behaviours().MisreadInterruptedTables {
-		r.results.Warnf("Other output interrupts the table. The release that began this experiment misread " +
-			"such tables, so its models may have the figures of another set. " +
-			"If it has trained any, run again with --fresh.")
-	}
 	if r.results.Origin == "" {
 		r.results.Origin = r.originOf(s)
 	}

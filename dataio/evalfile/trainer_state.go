@@ -38,19 +38,10 @@ func (r *reading) readLog(cells summary.Table, document any) (*summary.Summary, 
 	}
 	best := lists.Filter(cells[1:end], isOfBest)
 	kept, err := r.reader.ReadLog(slices.Concat(cells[:1], best, cells[end:]))
-	if !r.behaviours().TakesLastEvaluation {
-		if kept != nil {
-			kept.Kind = "a log, whose best checkpoint counts unless an evaluation follows the training"
-		}
-		return kept, err
+	if kept != nil {
+		kept.Kind = "a log, whose best checkpoint counts unless an evaluation follows the training"
 	}
-
-	last, err := r.reader.ReadLog(cells)
-	if last != nil && kept != nil && last.Whole[r.reader.Verdict] != kept.Whole[r.reader.Verdict] {
-		last.Warnf("As when the experiment began, the last model counts, although the trainer keeps the best one. " +
-			"To measure that, run again with --fresh.")
-	}
-	return last, err
+	return kept, err
 }
 
 // doesNotLoadBest matches load_best_model_at_end=False in a pickle: the key, its place in the memo, and the value.

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
-
-	"hone/dataio/behaviours"
 )
 
 func TestATrainersStateGivesTheModelThatItKeeps(t *testing.T) {
@@ -31,7 +29,6 @@ func TestATrainersStateGivesTheModelThatItKeeps(t *testing.T) {
 		}
 	}
 	const end = `, {"train_runtime": 3, "step": 30}`
-	begun := func(o *Options) { o.Version = behaviours.InterruptedTables }
 
 	runTrials(t, map[string]trial{
 		"in a checkpoint":    state("", trial{want: "all=0.9", says: "best checkpoint"}),
@@ -39,6 +36,5 @@ func TestATrainersStateGivesTheModelThatItKeeps(t *testing.T) {
 		"a later evaluation": state(end+`, {"eval_accuracy": 0.6, "step": 30}`, trial{want: "all=0.6"}),
 		"the best is loaded": state(end, trial{change: loadsBest("q\x89\x88"), want: "all=0.9"}),
 		"it is only tracked": state(end, trial{change: loadsBest("q\xc3\x89"), want: "all=0.5"}),
-		"a begun experiment": state(end, trial{change: begun, want: "all=0.5", warns: "--fresh"}),
 	})
 }

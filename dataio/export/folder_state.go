@@ -41,7 +41,7 @@ type savedSample struct {
 func (f *Folder) statePath() string { return filepath.Join(f.Dir+aboutSuffix, stateFile) }
 
 func (f *Folder) layout() string {
-	return fmt.Sprint(f.Format, " ", f.ClassFactor, " ", f.Validation != "", f.Reading.Masks, f.Reading.Behaviours)
+	return fmt.Sprint(f.Format, " ", f.ClassFactor, " ", f.Validation != "", f.Reading.Masks)
 }
 
 // walkFiles visits the folder's regular files. It follows no link, and so leaves out the validation data.

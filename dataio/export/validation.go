@@ -193,7 +193,7 @@ func sortedUnion(a, b []string) []string { return lists.SortedKeys(lists.Set(sli
 // validationFolders lists the folders of the validation data that may be classes.
 func (f *Folder) validationFolders() []string {
 	set := f.real
-	if set.Format == realdata.FormatClassFolders && !f.Reading.Behaviours.TakesOutermostFolders {
+	if set.Format == realdata.FormatClassFolders {
 		return lists.SortedKeys(lists.Set(lists.SortedValues(set.ClassFolders())))
 	}
 	if set.Dir != f.Validation && set.Split == "" { // a file is named

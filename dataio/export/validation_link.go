@@ -47,9 +47,8 @@ func (f *Folder) linkValidation() error {
 // splitFiles returns the files of the split, without the images that were left out.
 func (f *Folder) splitFiles() []string {
 	isUnused := lists.Set(f.real.Unused())
-	keepsAll := f.real.Examples == nil || f.Reading.Behaviours.PassesOriginals
 	return lists.Filter(f.real.Paths, func(file string) bool {
-		return keepsAll || !isUnused[file] || !imagefile.HasExtension(file)
+		return f.real.Examples == nil || !isUnused[file] || !imagefile.HasExtension(file)
 	})
 }
 
@@ -76,9 +75,8 @@ func (f *Folder) linkFiles(root string, files []string, rename func(string) stri
 // linkClassFolders creates val with a folder for each class. spelled has the class of each of the user's folders.
 func (f *Folder) linkClassFolders(classes, folders, spelled []string) error {
 	root := f.real.ClassRoot()
-	passesOriginals := f.Reading.Behaviours.PassesOriginals
 	isUsersFolder := slices.Equal(folders, classes)
-	if isUsersFolder && (passesOriginals || hasOnlyExamples(f.real, root, classes)) {
+	if isUsersFolder && hasOnlyExamples(f.real, root, classes) {
 		return os.Symlink(f.real.Path(root), filepath.Join(f.Dir, validationDir))
 	}
 
@@ -91,7 +89,7 @@ func (f *Folder) linkClassFolders(classes, folders, spelled []string) error {
 	exists := lists.Set(f.real.Paths)
 	return f.linkFiles(root, f.splitFiles(), func(file string) string {
 		switch usual := withUsualExtension(file); {
-		case usual == file, passesOriginals:
+		case usual == file:
 		case exists[path.Join(root, usual)]:
 			file += ".jpg"
 		default:
@@ -133,8 +131,7 @@ func hasOnlyExamples(set *realdata.Set, root string, classes []string) bool {
 // reducedCOCO returns the user's COCO file if val has a copy of it without the images that were left out, or else "".
 func (f *Folder) reducedCOCO() string {
 	set := f.real
-	needsCopy := f.Format == "coco" && set.Format == folder.FormatCOCO && set.ListsOthers &&
-		!f.Reading.Behaviours.PassesOriginals
+	needsCopy := f.Format == "coco" && set.Format == folder.FormatCOCO && set.ListsOthers
 	if needsCopy && set.Dir == f.Validation && len(set.LabelFiles) == 1 && filepath.IsLocal(set.LabelFiles[0]) {
 		return set.LabelFiles[0]
 	}

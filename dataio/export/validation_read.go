@@ -102,36 +102,18 @@ func (f *Folder) loadValidation() error {
 	options.Format = f.Format
 	set, err := ReadValidation(f.Validation, options)
 	set = cmp.Or(set, &realdata.Set{})
-	if err != nil && !f.passesOnUnread(set, err) {
+	isUnwritten := errors.Is(err, os.ErrNotExist) && set.Dir == "" // the training may write them
+	if err != nil && !isUnwritten {
 		return fmt.Errorf("validation: %s: %w", f.Validation, err)
-	}
-	if err != nil {
-		set.Examples = nil
 	}
 	f.real = set
 	return nil
-}
-
-// passesOnUnread reports whether the trainer gets data as they are despite an error, of which the run has warned. So did
-// the earlier releases, but they converted ambiguous labels, without which a trainer for YOLO would find no objects.
-func (f *Folder) passesOnUnread(set *realdata.Set, err error) bool {
-	if !f.Reading.Behaviours.PassesOriginals {
-		return errors.Is(err, os.ErrNotExist) && set.Dir == "" // the training may write them
-	}
-	return f.Format != "yolo" || !errors.Is(err, folder.ErrConflict) || hasLabelsInPlace(set)
 }
 
 // readValidation returns what the annotation files must agree with. generated has the samples' classes.
 func (f *Folder) readValidation(generated []loop.ObjectClass) *validationSet {
 	set := f.real
 	v := &validationSet{images: validationDir}
-
-	if f.Reading.Behaviours.ToleratesConflicts && f.Format == "coco" && set.Dir != "" {
-		if first := set.FirstCOCONumbering(); first.File != "" {
-			set.Format = folder.FormatCOCO
-			set.Numbering = first
-		}
-	}
 
 	// A trainer may read the originals, so their numbers also hold for a converted copy in their format.
 	isInFormat := strings.EqualFold(cmp.Or(set.Format, folder.FormatYOLO), f.Format)
@@ -151,7 +133,7 @@ func (f *Folder) readValidation(generated []loop.ObjectClass) *validationSet {
 
 	if isInFormat && f.Format == "coco" {
 		v.unused = unusedClasses(set)
-		isUsable = isUsable && (!set.ListsOthers || f.Reading.Behaviours.PassesOriginals || f.reducedCOCO() != "")
+		isUsable = isUsable && (!set.ListsOthers || f.reducedCOCO() != "")
 	}
 
 	f.isConverted = !isUsable && set.Examples != nil

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/dataio/behaviours"
 	"hone/dataio/realdata"
 )
 
@@ -149,30 +148,11 @@ func TestACOCOFileOfAllSplitsIsReducedToTheValidationSplit(t *testing.T) {
 	}
 }
 
-func TestABegunExperimentKeepsTheNumbersOfTheFirstCOCOFile(t *testing.T) {
-	const coco = `{"images": [{"id": 1, "file_name": "a.png"}], "annotations": [], "categories": [{"id": 7, "name": "nut"}]}`
-	dir := validationFolder(t, map[string]string{"a.png": "", "all.json": coco, "copy.json": coco})
-	f := Folder{Format: "coco", Validation: dir, Reading: realdata.Options{Behaviours: behaviours.Summaries.Behaviours().Data}}
-
-	if err := f.loadValidation(); err != nil {
-		t.Fatal(err)
-	}
-
-	if ids := f.readValidation(nil).ids; fmt.Sprint(ids) != "[7]" {
-		t.Errorf("the numbers are %v", ids)
-	}
-}
-
 func TestNoTrainingBeginsWithoutTheValidationLabels(t *testing.T) {
 	dir := validationFolder(t, map[string]string{"x/a.png": "", "y/a.png": "", "xml/a.xml": "<annotation></annotation>"})
-	for _, isBegun := range []bool{false, true} {
-		f := Folder{Format: "yolo", Validation: dir}
-		if isBegun {
-			f.Reading.Behaviours = behaviours.Summaries.Behaviours().Data
-		}
-		if err := f.loadValidation(); !strings.Contains(fmt.Sprint(err), "x/a.png") {
-			t.Errorf("got %v", err)
-		}
+	f := Folder{Format: "yolo", Validation: dir}
+	if err := f.loadValidation(); !strings.Contains(fmt.Sprint(err), "x/a.png") {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -159,9 +159,6 @@ func newSet(source *realdata.Set) *Set {
 
 // Files lists the files on which a model is evaluated, or none if they cannot be listed.
 func Files(name string, options realdata.Options) []string {
-	if options.Behaviours.IgnoresMostSplits { // those would count the split for training too
-		options = realdata.Options{}
-	}
 	source, err := realdata.Open(name, options)
 	if errors.Is(err, folder.ErrConflict) {
 		source, err = realdata.Open(name, realdata.Options{Use: realdata.Whole})

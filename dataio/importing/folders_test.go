@@ -13,7 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"hone/dataio/behaviours"
 	"hone/dataio/export"
 	"hone/dataio/groundtruth"
 	"hone/dataio/importing/folder"
@@ -82,8 +81,6 @@ type realFolder struct {
 	name       string
 	hasClasses bool
 	evalSet    string
-	// isBegun is set if release 0.4 has begun the experiment.
-	isBegun bool
 	// want is for evaluation, and for the other uses unless they have a value. "-" skips a use.
 	want, trained, imported string
 	// warning is a part of the warning about the evaluation data.
@@ -129,9 +126,6 @@ func realFolders() map[string]realFolder {
 		c := withSplits(both, images, labels)
 		c.hasClasses = true
 		return c
-	}
-	begun := func(want string, files ...tree) realFolder {
-		return realFolder{files: join(files...), isBegun: true, want: want, imported: "-"}
 	}
 
 	return map[string]realFolder{
@@ -283,20 +277,6 @@ func realFolders() map[string]realFolder {
 		"a mask beside its image": {
 			files: join(photos("a.png a_mask.png"), tree{"a.xml": voc("nut")}), want: "a=nut", warning: "a_mask.png",
 		},
-
-		"begun with all splits":  begun(both, devkit.files),
-		"begun with two formats": begun("a=nut", photos("a.png"), tree{"all.json": coco("nut", "a.png"), "a.xml": voc("bolt")}),
-		"begun with an unknown split": begun(both, photos("pool/t.png test/v.png"), tree{
-			"pool/t.xml": voc("bolt"), "test/v.xml": voc("nut"),
-		}),
-
-		"a class called train": {files: photos("nut/a.png train/b.png"), hasClasses: true, want: "a=nut b=train"},
-		"a list of files with classes": {
-			files:      join(photos("a.png b.png"), tree{"metadata.csv": "file_name,label\na.png,nut\n"}),
-			hasClasses: true,
-			want:       "a=nut",
-			warning:    "without a label (1), such as b.png",
-		},
 	}
 }
 
@@ -310,9 +290,6 @@ func TestAllUsesReadAFolderAlike(t *testing.T) {
 			}
 			named := filepath.Join(dir, c.name)
 			options := realdata.Options{Format: "yolo", EvalSet: c.evalSet}
-			if c.isBegun {
-				options.Behaviours = behaviours.Summaries.Behaviours().Data
-			}
 			if c.hasClasses {
 				options.Format = "imagefolder"
 			}
@@ -320,7 +297,7 @@ func TestAllUsesReadAFolderAlike(t *testing.T) {
 			validation, err := export.ReadValidation(named, options)
 			if c.checkSet(t, "validation", c.want, validation, err) {
 				c.checkWarning(t, validation)
-				if files := groundtruth.Files(named, options); !c.hasClasses && !c.isBegun && len(files) != len(validation.Examples) {
+				if files := groundtruth.Files(named, options); !c.hasClasses && len(files) != len(validation.Examples) {
 					t.Errorf("the checks for overlap see %v", files)
 				}
 			}

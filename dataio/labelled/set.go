@@ -77,25 +77,21 @@ func (c *Content) AsSample() (members []loop.Member, err error) {
 
 // Read reads the examples of a folder for a format of training data, such as yolo.
 func Read(dir string, options realdata.Options) (*Set, error) {
-	format := options.Format
 	options.Use = realdata.Training
-	if options.Behaviours.ToleratesConflicts {
-		options.Format = "" // the first format counts
-	}
 	source, err := realdata.Open(dir, options)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 
 	r := &reader{Set: Set{Dir: dir, Source: source}}
-	layout := layouts[format]
+	layout := layouts[options.Format]
 	if err := layout.read(r); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	if len(r.Examples) == 0 {
 		suspicion, _ := source.SuspectMasks()
 		return nil, fmt.Errorf("%s %w for the format %s, which needs %s within that folder%s%s",
-			dir, ErrNoLabels, format, layout.needs, humanize.Optional("; it has %s", source.LeftOut().String()),
+			dir, ErrNoLabels, options.Format, layout.needs, humanize.Optional("; it has %s", source.LeftOut().String()),
 			humanize.Optional(". %s", strings.TrimSuffix(suspicion, ".")))
 	}
 

@@ -23,7 +23,7 @@ func isLayoutName(name string) bool {
 // findClassDirs sets ClassDirs.
 func (s *Set) findClassDirs() {
 	s.ClassDirs = map[string]bool{}
-	if s.options.Space == nil || s.options.Behaviours.TakesOutermostFolders {
+	if s.options.Space == nil {
 		return
 	}
 

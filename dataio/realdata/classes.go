@@ -40,7 +40,7 @@ func (s *Set) ReadClasses() error {
 	}
 
 	inFolders := s.ClassFolders()
-	if err := s.compareWithFolders(listed, inFolders); err != nil && !s.options.Behaviours.ToleratesConflicts {
+	if err := s.compareWithFolders(listed, inFolders); err != nil {
 		return err
 	}
 	if s.sharesImages && len(inFolders) > 0 {
@@ -113,9 +113,8 @@ func (s *Set) ClassFolders() map[string]string {
 	}
 
 	names := lists.SortedKeys(lists.Set(lists.SortedValues(classes)))
-	areSplits := s.options.Behaviours.IgnoresMostSplits && lists.Count(names, splitName.MatchString) == len(names)
 	isLayout := func(name string) bool { return layoutFolder.MatchString(name) && !s.ClassDirs[path.Join(root, name)] }
-	if (s.named != "" && s.Split == "") || areSplits || slices.ContainsFunc(names, isLayout) {
+	if (s.named != "" && s.Split == "") || slices.ContainsFunc(names, isLayout) {
 		return nil
 	}
 	return classes
@@ -123,9 +122,6 @@ func (s *Set) ClassFolders() map[string]string {
 
 // ClassRoot returns the folder that has the class folders: that of the split, or one within it that encloses them all.
 func (s *Set) ClassRoot() string {
-	if s.options.Behaviours.TakesOutermostFolders {
-		return "."
-	}
 	root := s.SplitRoot()
 	for {
 		names, _ := s.subfolders(root)

@@ -12,7 +12,6 @@
 //   - companions.go: [Set.Companions], such as transcriptions
 //   - masks.go: [Set.ReadMasks]
 //   - mask_content.go: [SuspectMasks], the images that look like masks
-//   - earlier.go: the rules that a begun experiment keeps
 //   - report.go: what was read, and what was left out
 //
 // # Failures

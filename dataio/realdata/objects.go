@@ -19,9 +19,6 @@ import (
 
 // ReadObjects reads boxes, polygons and keypoints in any known format. It looks beside the folder if that has none.
 func (s *Set) ReadObjects() error {
-	if s.options.Behaviours.ToleratesConflicts {
-		s.keepFirstClassList()
-	}
 	s.excludeOtherTasks()
 	found, err := s.readFormats()
 	if found == nil && err == nil && s.named == "" && s.Images != nil {
@@ -136,7 +133,7 @@ func (s *Set) readFormats() (chosen *folder.Annotations, failure error) {
 	}
 
 	for found, err := range folder.EachFormat(search) {
-		if errors.Is(err, folder.ErrConflict) && !s.options.Behaviours.ToleratesConflicts {
+		if errors.Is(err, folder.ErrConflict) {
 			return nil, err
 		}
 		if err != nil {
@@ -178,7 +175,7 @@ func (s *Set) chooseFormat(first, second *folder.Annotations) (*folder.Annotatio
 	ofFirst := first.ByImage()
 	ofSecond := second.ByImage()
 	for _, image := range s.Images {
-		if !s.options.Behaviours.ToleratesConflicts && !folder.Agree(s.Files, ofFirst[image], ofSecond[image]) {
+		if !folder.Agree(s.Files, ofFirst[image], ofSecond[image]) {
 			return nil, folder.Conflictf(
 				"its labels may be those of %s or of %s, which differ for %s: move one out of the folder",
 				describeReading(first), describeReading(second), image)
@@ -245,8 +242,7 @@ func (s *Set) readPicture(e *Example) (*annotation.Picture, error) {
 // dropUnreadable takes an error or nil for each example.
 func (s *Set) dropUnreadable(errs []error) error {
 	first := cmp.Or(errs...)
-	getsOriginals := s.options.Behaviours.PassesOriginals && strings.EqualFold(s.Format, s.options.Format)
-	if first == nil || getsOriginals || 2*lists.Count(errs, func(err error) bool { return err != nil }) > len(errs) {
+	if first == nil || 2*lists.Count(errs, func(err error) bool { return err != nil }) > len(errs) {
 		return first
 	}
 

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/behaviours"
 	"hone/dataio/importing/folder"
 	"hone/internal/lists"
 	"hone/loop"
@@ -45,8 +44,6 @@ type Options struct {
 	ClassFactor string
 	// Masks is the key masks of a project.
 	Masks Masks
-	// Behaviours is zero, unless an earlier release has begun the experiment.
-	Behaviours behaviours.Data
 }
 
 // Set is one split of a folder of real data. Its paths are relative to Dir, and those of labels may begin with "..".

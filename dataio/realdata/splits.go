@@ -114,18 +114,14 @@ func (s *Set) checkSplitEncoding() error {
 
 // findSplits returns the splits that a dataset declares, or else those that its names show.
 func (s *Set) findSplits(images []string) []split {
-	if s.options.Behaviours.IgnoresMostSplits {
-		return s.earlierSplits(images)
-	}
 	if declared := s.declaredSplits(images); declared != nil {
 		return declared
 	}
-	return firstDivision(images,
-		s.listedSplits, s.columnSplits, s.folderSplits, s.labelFileSplits, s.otherListedSplits, recordSplits)
-}
 
-// firstDivision returns the first result with two roles. One name alone, such as the class train, divides nothing.
-func firstDivision(images []string, layouts ...func([]string) []split) []split {
+	// The first layout with two roles counts. One name alone, such as the class train, divides nothing.
+	layouts := []func([]string) []split{
+		s.listedSplits, s.columnSplits, s.folderSplits, s.labelFileSplits, s.otherListedSplits, recordSplits,
+	}
 	for _, find := range layouts {
 		splits := find(images)
 		if slices.ContainsFunc(splits, func(x split) bool { return roleOf(x.name) != roleOf(splits[0].name) }) {
@@ -139,7 +135,7 @@ func (s *Set) roles() []string {
 	if s.options.Use == Training {
 		return []string{train, trainAndValidation}
 	}
-	if role := roleOfSet(s.options.EvalSet); role != "" && !s.options.Behaviours.IgnoresMostSplits {
+	if role := roleOfSet(s.options.EvalSet); role != "" {
 		return []string{role, validation, test}
 	}
 	return []string{validation, test}
@@ -163,7 +159,7 @@ func (s *Set) HasOtherSplitFor(evalSet string) bool {
 // CheckRecordSplits rejects JSON lines whose key split has the names of two splits.
 func (s *Set) CheckRecordSplits(names []string) error {
 	names = lists.Filter(names, splitName.MatchString)
-	if len(lists.Set(lists.Map(names, roleOf))) < 2 || s.options.Behaviours.IgnoresMostSplits {
+	if len(lists.Set(lists.Map(names, roleOf))) < 2 {
 		return nil
 	}
 	return folder.Conflictf("its lines belong to the splits %s: name a file that has only those for training",
@@ -250,7 +246,7 @@ func (s *Set) keepSplit(chosen split, splits []split) {
 
 // checkUndivided rejects examples of which only some are in the folder of a split, such as test beside pool.
 func (s *Set) checkUndivided(examples []string) error {
-	if s.Split != "" || s.named != "" || s.options.Use == Whole || s.options.Behaviours.IgnoresMostSplits {
+	if s.Split != "" || s.named != "" || s.options.Use == Whole {
 		return nil
 	}
 	folders := s.splitFolders(examples)

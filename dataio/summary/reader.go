@@ -30,8 +30,6 @@ type Reader struct {
 	Set string
 	// UsesFlags makes remedies name the flags of a command, instead of the keys of hone.yaml.
 	UsesFlags bool
-	// IgnoresHarness reads the table of lm-evaluation-harness like any other: see package behaviours.
-	IgnoresHarness bool
 }
 
 // NewReader returns a reader for some metrics of a space. rename has entries OLD=NEW.

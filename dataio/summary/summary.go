@@ -16,8 +16,6 @@ type Summary struct {
 	Line int
 	// Part tells it from the other summaries of its file, if the line does not.
 	Part string
-	// IsInterrupted is set for a printed table with other output between its lines.
-	IsInterrupted bool
 	// Counts partition the set's examples.
 	Counts []Count
 	// ByClass has the metrics of each class, and Whole those of the whole set.

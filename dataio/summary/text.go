@@ -123,7 +123,7 @@ func (r *Reader) printedResults(lines []string, first int) (results []printedRes
 
 // readTableAt reads the table that begins at the first line, including the rows that follow an interruption.
 func (r *Reader) readTableAt(lines []string) (s *Summary, t Table, length int, err error) {
-	if entries, length := harnessTable(lines, "Tasks"); entries != nil && !r.IgnoresHarness {
+	if entries, length := harnessTable(lines, "Tasks"); entries != nil {
 		s, err = r.readHarnessEntries(entries)
 		return s, Table{{"Tasks"}}, length, err
 	}
@@ -147,7 +147,6 @@ func (r *Reader) readTableAt(lines []string) (s *Summary, t Table, length int, e
 
 	s, err = r.ReadTable(t)
 	if s != nil && resumed != nil {
-		s.IsInterrupted = true
 		s.Notef("Other output between the table's lines is left out.")
 	}
 	return s, t, length, err

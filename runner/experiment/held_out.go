@@ -36,10 +36,7 @@ func (s *schedule) describeModel(ctx context.Context, j project.Job) error {
 		}
 	}
 
-	training := api.Training{Datasets: trainer.DatasetsOf(model)}
-	if s.ws.Entry.PlansSeeds {
-		training.PlannedSeeds = s.seeds
-	}
+	training := api.Training{Datasets: trainer.DatasetsOf(model), PlannedSeeds: s.seeds}
 
 	// The plan is recorded even if the overlaps are unknown.
 	var overlapErr error

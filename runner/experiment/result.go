@@ -86,6 +86,12 @@ func (r *experimentRun) complete(ctx context.Context, name string) (*Result, *re
 	if err != nil {
 		return nil, nil, err
 	}
+	figures, err := r.conclude(ctx, result)
+	return result, figures, err
+}
+
+// conclude adds the warnings about edits to the result of a finished experiment, and gathers the report.
+func (r *experimentRun) conclude(ctx context.Context, result *Result) (*report.Numbers, error) {
 	if result.Reused {
 		r.ws.Notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
 	}
@@ -93,10 +99,9 @@ func (r *experimentRun) complete(ctx context.Context, name string) (*Result, *re
 	defer activity.Begin("Writing the report")()
 
 	if err := r.recordEdits(); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	figures, err := r.gatherReport(ctx, result)
-	return result, figures, err
+	return r.gatherReport(ctx, result)
 }
 
 // gatherReport adds the dataset, the warnings and the steering to a result, and returns the data of its report.
@@ -218,7 +223,7 @@ func (r *experimentRun) fetchVerdicts(ctx context.Context, name string) (*Result
 		Campaign:        first.Campaign,
 		ControlCampaign: first.Control,
 	}
-	if r.data.Before != nil { // its data do not come from the space
+	if r.ws.Before != "" { // its data do not come from the space
 		return result, nil
 	}
 	return result, r.warnOfUnequalStarts(ctx, first)

@@ -112,7 +112,7 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 			return nil, err
 		}
 		if err := r.data.Read(ctx); err != nil {
-			return nil, err
+			return nil, r.keepResultDespite(ctx, err)
 		}
 		r.recordAnswers(ctx)
 		earlierCost, err = r.totalCost(ctx)
@@ -124,6 +124,9 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 	stop, err := begin()
 	for errors.Is(err, workspace.ErrOutdated) { // each attempt rules out an entry of the history
 		stop, err = begin()
+	}
+	if errors.Is(err, errHasStoredResult) {
+		return r.showStoredResult(ctx, show)
 	}
 	if err != nil {
 		return err
@@ -139,12 +142,7 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 	if err := r.createFirstSeed(ctx); err != nil {
 		return err
 	}
-	server := r.ws.Client.Servers.Turn()[0] // the one that responded last
-	page := server + "/experiments/" + r.ws.Entry.Name
-	if r.ws.Train == "" {
-		page = server + "/campaigns/" + r.ws.Entry.Name
-	}
-	r.ws.Notef("Web UI: %s", page)
+	r.ws.Notef("Web UI: %s", r.page())
 
 	stopWatching := r.ws.WatchFirstSamples(ctx, r.preview, r.ws.CampaignsOf(r.ws.Entry.Name)[0])
 	result, figures, err := r.complete(ctx, r.ws.Entry.Name)
@@ -159,7 +157,20 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 		r.reportInterruption(ctx, stopWorker)
 		return err
 	}
+	return r.showResult(ctx, result, show)
+}
 
+// page returns the address of the experiment in the web UI.
+func (r *experimentRun) page() string {
+	server := r.ws.Client.Servers.Turn()[0] // the one that responded last
+	if r.ws.Train == "" {
+		return server + "/campaigns/" + r.ws.Entry.Name
+	}
+	return server + "/experiments/" + r.ws.Entry.Name
+}
+
+// showResult calls show, and with --keep waits for Ctrl-C.
+func (r *experimentRun) showResult(ctx context.Context, result *Result, show func(*Result) error) error {
 	if r.ws.IsScript && r.ws.Nightly == nil {
 		result.NightlyKeys = r.ws.NightlyExample()
 	}
@@ -175,7 +186,7 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 	if r.ws.IsEmbedded() {
 		defer embedded.Announce(embedded.KeptFile, r.ws.ServerURL)()
 	}
-	r.ws.Notef("\nThe web UI stays at %s until Ctrl-C.", page)
+	r.ws.Notef("\nThe web UI stays at %s until Ctrl-C.", r.page())
 	<-ctx.Done()
 	return workspace.ErrComplete
 }
@@ -203,6 +214,9 @@ func (r *experimentRun) prepare(ctx context.Context) error {
 	if err := r.ws.Campaigns.SettleTerms(ctx); err != nil {
 		return err
 	}
+	if r.ws.Entry.HasOutdatedTerms() {
+		return r.leaveOutdatedTerms(ctx)
+	}
 
 	// The last seed's campaigns are the last to be created.
 	isCreated := true
@@ -220,9 +234,7 @@ func (r *experimentRun) prepare(ctx context.Context) error {
 		err = r.ws.SetUpAndSubmit(ctx)
 	}
 	if err == nil {
-		err = r.ws.Campaigns.PinSpace(ctx)
-	}
-	if err == nil {
+		r.ws.Campaigns.PinSpace()
 		r.ws.Entry.Declared, err = r.ws.DeclaredInputs()
 	}
 	if err == nil && r.ws.Entry.Photographs == "" && r.ws.HasRunSetup && !foundAfterSetup { // the setup may have changed them

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"hone/api"
-	"hone/dataio/behaviours"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/arms"
@@ -251,7 +250,6 @@ func (s *schedule) newJob(campaign, arm string, seed int) project.Job {
 		Arm:        arm,
 		Seed:       s.ws.JobSeed(seed),
 		FirstRound: "1",
-		Terms:      fmt.Sprint(cmp.Or(s.ws.Entry.CallbackVersion(), behaviours.Latest)), // a check has no terms
 		SeedIndex:  seed,
 		History:    s.ws.Entry.Suffix,
 		Corrects:   s.ws.Entry.CorrectedCampaigns(arm, seed),

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"hone/api"
-	"hone/dataio/behaviours"
 	"hone/dataio/export"
 	"hone/gate"
 	"hone/internal/humanize"
@@ -91,7 +90,6 @@ func (r *nightRun) train(ctx context.Context) error {
 		Seed:       r.ws.JobSeed(0),
 		Slot:       "0",
 		FirstRound: "1",
-		Terms:      fmt.Sprint(behaviours.Latest),
 		History:    project.DigestOfValues(r.ws.Sources.TrainingInputs(), r.night.Round)[:8],
 	}
 	run := func() error { return r.ws.Trainer.RunNight(ctx, job, training) }

@@ -16,8 +16,6 @@ type Job struct {
 	Slot string `json:"HONE_SLOT"`
 	// FirstRound is the first round to train on: 1, or the last if the arm trains once.
 	FirstRound string `json:"HONE_FIRST_ROUND"`
-	// Terms is the version of the rules by which callbacks choose their results.
-	Terms string `json:"HONE_TERMS"`
 	// Dataset replaces that of each round, unless it is empty. It is nil for a script, and without the key before.
 	Dataset *string `json:"HONE_ARM_DATASET,omitempty"`
 
@@ -39,7 +37,6 @@ func (j Job) Variables() []string {
 		"HONE_SEED=" + j.Seed,
 		"HONE_SLOT=" + j.Slot,
 		"HONE_FIRST_ROUND=" + j.FirstRound,
-		"HONE_TERMS=" + j.Terms,
 	}
 	if j.Dataset != nil {
 		variables = append(variables, "HONE_ARM_DATASET="+*j.Dataset)

@@ -4,20 +4,22 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
-	"hone/dataio/behaviours"
 	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 )
 
+// TermsVersion identifies the rules by which Hone reads results, real data and a generator's files. All models of an
+// experiment must be measured alike, so an experiment of a lower version trains no further. Raise it whenever a file that
+// could be read before gives other outcomes or samples.
+const TermsVersion = 4
+
 // Terms are what a release derives from a project's files when an experiment begins. The history stores them, so that
 // later seeds and rounds are comparable with the first, whichever release runs them.
 type Terms struct {
-	// Reader says how a script's results and the real data are read.
-	Reader behaviours.Version `json:"reader,omitempty"`
+	// Version is the [TermsVersion] of the release that began the experiment.
+	Version int `json:"reader,omitempty"`
 	// LearnFrom has the sets that steer, without model lines. In their names, ownName stands for an arm's campaign.
 	LearnFrom []loop.LearnFrom `json:"learn_from,omitempty"`
 	// Objects is zero unless labelled objects steer.
@@ -41,43 +43,19 @@ const ownName = "{campaign}"
 var firstCodeExtensions = strings.Fields(
 	`.py .pyx .sh .bash .r .jl .lua .js .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
 
-// FirstTerms returns the terms that all experiments had up to version 0.3.
+// FirstTerms returns the terms by which the sources of an experiment up to version 0.3 are recognised.
 func FirstTerms() Terms {
-	return Terms{Reader: behaviours.RowsAndLogs, CodeExtensions: firstCodeExtensions}
+	return Terms{CodeExtensions: firstCodeExtensions}
 }
 
 // NewTerms returns the terms of an experiment that begins now.
 func (p *Project) NewTerms() Terms {
 	return Terms{
-		Reader:         behaviours.Latest,
+		Version:        TermsVersion,
 		LearnFrom:      renameOwnSets(p.steeringSets(), p.BaseCampaign.Name, ownName, ""),
 		CodeExtensions: codeExtensions,
 		Before:         p.Before,
 	}
-}
-
-// RecoverTerms completes the terms of an experiment whose release stored none, from one of its campaigns.
-func (p *Project) RecoverTerms(terms Terms, campaign, document string) (Terms, error) {
-	var begun struct {
-		LearnFrom []loop.LearnFrom `json:"learn_from"`
-	}
-	if err := yaml.Unmarshal([]byte(document), &begun); err != nil {
-		return terms, err
-	}
-
-	// Since version 0.4, a run adds a campaign's evaluation set only together with its training samples.
-	isStated := hasSet(p.BaseCampaign.LearnFrom, loop.EvaluationSet(p.BaseCampaign.Name))
-	isAdded := hasSet(begun.LearnFrom, loop.EvaluationSet(campaign)) && !isStated
-	switch {
-	case terms.Reader != 0:
-	case isAdded && !hasSet(begun.LearnFrom, campaign):
-		terms = FirstTerms()
-	default:
-		terms = Terms{Reader: behaviours.Summaries, CodeExtensions: codeExtensions}
-	}
-
-	terms.LearnFrom = renameOwnSets(begun.LearnFrom, campaign, ownName, "")
-	return terms, nil
 }
 
 // Reading says how the experiment reads real data. evalSet is "" unless they are the ground truth of that set.
@@ -87,7 +65,6 @@ func (p *Project) Reading(evalSet string) realdata.Options {
 		Space:       &p.Space,
 		ClassFactor: p.ClassFactor(),
 		Masks:       p.Masks,
-		Behaviours:  p.Terms.Reader.Behaviours().Data,
 	}
 	if p.Script.GroundTruth[evalSet] != "" { // otherwise they are the data on which the trainer validates
 		options.EvalSet = evalSet

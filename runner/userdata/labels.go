@@ -1,12 +1,10 @@
 package userdata
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
 	"hone/dataio/labelled"
-	"hone/dataio/realdata"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/runner/project"
@@ -45,10 +43,6 @@ func (d *Data) ReadLabels(ctx context.Context) error {
 
 	d.ws.Trainer.Labelled = set
 	d.showSet("labels", set.Dir, set.Source)
-	d.warnOfEarlierRules(set.Source, "", func(options realdata.Options) (*realdata.Set, error) {
-		present, err := labelled.Read(key.Folder, options)
-		return cmp.Or(present, set).Source, err
-	})
 	d.ws.Notef("Hone repeats these %s, for %.0f %% of the training data.",
 		humanize.Count(len(set.Examples), "labelled example"), 100*key.Share)
 	if len(set.Examples)+len(set.Source.WithoutClass()) < key.Ask {

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 
-	"hone/dataio/behaviours"
 	"hone/dataio/export"
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
@@ -104,8 +103,7 @@ func (d *Data) showEvaluationSets() error {
 		if !project.Exists(name) { // the training may write it
 			continue
 		}
-		read := func(options realdata.Options) (*realdata.Set, error) { return groundtruth.Read(name, options) }
-		set, err := read(d.ws.Reading(evalSet))
+		set, err := groundtruth.Read(name, d.ws.Reading(evalSet))
 		if err != nil {
 			return fmt.Errorf("ground_truth: %s: %w", name, err)
 		}
@@ -113,14 +111,12 @@ func (d *Data) showEvaluationSets() error {
 		d.checkTestMasks(name, set)
 		d.noteTestFiles(set)
 		d.RealImages = append(d.RealImages, realimages.OfEvaluation("ground truth of "+evalSet, set))
-		d.warnOfEarlierRules(set, evalSet, read)
 	}
 	return nil
 }
 
 func (d *Data) showValidation(name string) error {
-	read := func(options realdata.Options) (*realdata.Set, error) { return export.ReadValidation(name, options) }
-	set, err := read(d.ws.Reading(""))
+	set, err := export.ReadValidation(name, d.ws.Reading(""))
 	if err != nil {
 		return err
 	}
@@ -139,7 +135,6 @@ func (d *Data) showValidation(name string) error {
 	d.checkTestMasks(name, set)
 	d.noteTestFiles(set)
 	d.RealImages = append(d.RealImages, realimages.OfEvaluation("validation", set))
-	d.warnOfEarlierRules(set, "", read)
 	if d.ws.Script.Format == "coco" && set.Split != "" && set.Examples != nil {
 		d.ws.Notef("The trainer finds this split's labels in {data}/%s.", export.COCOFileOf(name, set))
 	}
@@ -203,30 +198,4 @@ func (d *Data) showSet(key, name string, set *realdata.Set) {
 func (d *Data) noteRealSet(format string, args ...any) {
 	d.Descriptions = append(d.Descriptions, fmt.Sprintf(format, args...))
 	d.ws.Notef(format, args...)
-}
-
-// warnOfEarlierRules warns if the experiment keeps a reading of a set that a new one would not have.
-func (d *Data) warnOfEarlierRules(
-	set *realdata.Set, evalSet string, read func(realdata.Options) (*realdata.Set, error),
-) {
-	options := d.ws.Reading(evalSet)
-	if options.Behaviours == (behaviours.Data{}) {
-		return
-	}
-	options.Behaviours = behaviours.Data{}
-	present, err := read(options)
-
-	var difference string
-	switch {
-	case err != nil:
-		difference = "stop, because " + err.Error()
-	case present.Summary() == set.Summary():
-		return
-	case present.Examples == nil:
-		difference = "use only the split " + present.Split
-	default:
-		difference = "read it as " + present.Summary()
-	}
-	d.ws.WarnNow(fmt.Sprintf("An earlier release began this experiment, which keeps its reading of %s. "+
-		"A new one would %s. For a valid verdict, run again with --fresh.", set.Dir, difference))
 }

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"hone/runner/experiment"
+	"hone/runner/project"
+	projecthistory "hone/runner/project/history"
 	"hone/tests/long"
 	"hone/tests/released"
 )
@@ -35,7 +38,8 @@ awk 'BEGIN {
 `,
 }
 
-// Each release's half-finished project ends as it does with that release, also with a further seed.
+// Each release's half-finished project ends as it does with that release, also with a further seed. A project of a
+// release before 0.6 has outdated terms, so its record is that of a new experiment.
 func TestReleasedProjects(t *testing.T) {
 	long.Medium(t)
 	if *release {
@@ -62,6 +66,45 @@ func TestReleasedProjects(t *testing.T) {
 			}
 		})
 	}
+}
+
+const newExperimentNote = "A new experiment starts, because"
+
+func TestAFinishedExperimentWithOutdatedTermsKeepsItsResultButGetsNoFurtherSeed(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	dir := toolProject(t, begunProject)
+	run := func(args ...string) (result experiment.Result, notes string) {
+		t.Helper()
+		code, stdout, notes := runProject(t, dir, append(args, "--output", "json")...)
+		if code != 0 {
+			t.Fatal(notes)
+		}
+		noError(t, json.Unmarshal([]byte(stdout), &result))
+		return result, notes
+	}
+	first, _ := run()
+
+	var entries []projecthistory.Entry
+	file := filepath.Join(dir, projecthistory.File)
+	noError(t, new(project.Project).ReadState(file, &entries))
+	entries[0].Terms.Version--
+	noError(t, project.WriteState(file, entries))
+
+	// The generator may make other samples by now, so the run must not check it.
+	for range 2 {
+		kept, notes := run()
+		isUntouched := kept.Reused && kept.Cost.Checked == 0 && !strings.Contains(notes, "trained c")
+		if !isUntouched || kept.Experiment != "c" || kept.Accuracy != first.Accuracy {
+			t.Fatalf("the result is not kept:\n%s", notes)
+		}
+	}
+
+	further, notes := run("--seeds", "2", "--resume")
+	if further.Experiment != "c-2" || strings.Count(notes, newExperimentNote) != 1 {
+		t.Errorf("the further seed starts no new experiment:\n%s", notes)
+	}
+	requireOutput(t, notes, "trained c-2.control", "trained c-2-seed2.hone")
 }
 
 // recordProject writes the archive of a project whose control is trained, and how the release finishes it.
@@ -107,7 +150,7 @@ func finishProject(t *testing.T, binary, dir string) string {
 	}
 	noError(t, json.Unmarshal(stdout, &ending))
 	for line := range strings.Lines(stderr.String()) {
-		if strings.HasPrefix(line, "trained ") {
+		if strings.HasPrefix(line, "trained ") || strings.HasPrefix(line, newExperimentNote) {
 			ending.Trainings = append(ending.Trainings, strings.TrimSpace(line))
 		}
 	}

@@ -60,8 +60,7 @@ func (s *Sample) Labels(search *Search) (map[string][]byte, error) {
 	return labels, nil
 }
 
-// OptionalFormats are those whose files earlier releases passed on unread. A training script may read them itself, so a
-// sample keeps its own file.
+// OptionalFormats are those that a training script may read itself, so a sample keeps its own file.
 var OptionalFormats = []string{FormatLabelMe, FormatCVAT, FormatHuggingFace, FormatBoxTable}
 
 // ReadOutput divides a folder into samples. patterns are as for [ReadTexts].
@@ -107,7 +106,7 @@ func ReadOutput(s *Search, patterns map[string]string) (*Output, error) {
 	}
 	hasLabels := len(texts.ByKind) > 0 || annotations != nil
 	hasObjects := annotations != nil || slices.ContainsFunc(s.Paths, objectsFile.MatchString)
-	if len(patterns) == 0 && !hasObjects && !slices.Contains(s.Skip, FormatRows) { // a pattern says what the label is
+	if len(patterns) == 0 && !hasObjects { // a pattern says what the label is
 		out.assignRows(s)
 	}
 	if out.Format == FormatBoxTable {

@@ -22,7 +22,6 @@ import (
 	"hone/server/experiments"
 	"hone/spec"
 	"hone/spec/specfile"
-	"hone/spec/usage"
 	"hone/verdicts"
 )
 
@@ -80,18 +79,10 @@ func (s *Set) SubmitSpace(ctx context.Context) error {
 }
 
 // PinSpace fixes the version of the space for all seeds. It follows [Set.SettleTerms] and any submission.
-func (s *Set) PinSpace(ctx context.Context) error {
-	if s.HasBegun && s.Entry.SpaceVersion > 0 {
-		return nil
+func (s *Set) PinSpace() {
+	if !s.HasBegun {
+		s.Entry.SpaceVersion = s.submittedSpace
 	}
-	s.Entry.SpaceVersion = s.submittedSpace
-
-	// An earlier release may have begun the experiment.
-	control, found, err := s.Find(ctx, s.CampaignsOf(s.Entry.Name)[0])
-	if found {
-		_, s.Entry.SpaceVersion, err = usage.ParseVersioned(control.Space)
-	}
-	return err
 }
 
 // Submit stores the project's space and policies on the server.
@@ -125,7 +116,7 @@ func (s *Set) SettleTerms(ctx context.Context) error {
 	if s.Train != "" {
 		first = arms.Campaign(first, arms.Hone, 0)
 	}
-	c, hasBegun, err := s.Find(ctx, first)
+	_, hasBegun, err := s.Find(ctx, first)
 
 	switch {
 	case err != nil:
@@ -133,8 +124,6 @@ func (s *Set) SettleTerms(ctx context.Context) error {
 		s.Entry.Terms = s.NewTerms()
 	case s.Train != "" && s.Entry.Terms.Before != s.Before:
 		err = loop.Conflict("", "the key before has changed, so %s cannot continue: omit --resume", s.Entry.Name)
-	case s.Entry.Terms.LearnFrom == nil:
-		s.Entry.Terms, err = s.RecoverTerms(s.Entry.Terms, c.Name, c.Document)
 	}
 	s.Terms = s.Entry.Terms
 	s.HasBegun = hasBegun

@@ -8,7 +8,6 @@ import (
 	"os"
 
 	"hone/api"
-	"hone/dataio/behaviours"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -105,7 +104,7 @@ func (u *Cache) verify(ctx context.Context, store *sampleStore) finding {
 		len(chosen), humanize.Count(len(samples), "stored sample"), coverage)
 
 	seeksCallFiles := store.KeepsCallFiles || u.project.KeepsCallFiles()
-	found, err := u.check.run(child.WithCallFiles(store.withReading(ctx), seeksCallFiles), chosen, samples)
+	found, err := u.check.run(child.WithCallFiles(ctx, seeksCallFiles), chosen, samples)
 	if err != nil && ctx.Err() == nil {
 		u.notef("The check failed: %v", err)
 	}
@@ -135,9 +134,6 @@ func (u *Cache) Choose(ctx context.Context, own string) error {
 	stores := lists.Filter(readStores(), func(s *sampleStore) bool { return !s.OnlyDigests })
 	store, isUnchanged := lists.First(stores, func(s *sampleStore) bool { return u.changedInput(s) == "" })
 	if isUnchanged {
-		if store.id != own { // a new experiment reuses only what the present rules would give it
-			store.Reading = behaviours.LatestOutput
-		}
 		found = u.verify(ctx, store)
 	}
 	if ctx.Err() != nil {

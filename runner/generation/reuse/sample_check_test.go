@@ -75,7 +75,7 @@ func (g *fakeGenerator) fill(t *testing.T, store *sampleStore) {
 	work.Samples[17].Scenario.Codes[0] = rareLevel
 
 	requests := requestsOf(&work)
-	foldertest.Must(t, g.Make(store.withReading(t.Context()), adapter.UnitOf(work), func(index uint64, members []loop.Member) error {
+	foldertest.Must(t, g.Make(child.WithCallFiles(t.Context(), store.KeepsCallFiles), adapter.UnitOf(work), func(index uint64, members []loop.Member) error {
 		return store.add(requests[index], members)
 	}))
 }

@@ -16,7 +16,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hone/dataio/behaviours"
 	"hone/gpuworker"
 	"hone/internal/lists"
 	"hone/loop"
@@ -47,8 +46,6 @@ type sampleStore struct {
 	LastUsed         time.Time                      `json:"last_used"`
 	// OnlyDigests is set if the store serves only checks. It then has no files of samples, and its index is limited.
 	OnlyDigests bool `json:"only_digests,omitempty"`
-	// Reading is the version of the rules by which a script's files became the samples.
-	Reading behaviours.OutputVersion `json:"reading,omitempty"`
 	// KeepsCallFiles is set if the samples have the files of their calls, if there are any.
 	KeepsCallFiles bool `json:"keeps_call_files,omitempty"`
 
@@ -75,12 +72,7 @@ const (
 const maxDigestIndex = 256 << 10
 
 func newStore() *sampleStore {
-	return &sampleStore{Reading: behaviours.LatestOutput, id: strings.ToLower(rand.Text()), isNew: true}
-}
-
-// withReading returns the context in which a generator makes the store's samples.
-func (s *sampleStore) withReading(ctx context.Context) context.Context {
-	return child.WithCallFiles(child.WithOutputVersion(ctx, s.Reading), s.KeepsCallFiles)
+	return &sampleStore{id: strings.ToLower(rand.Text()), isNew: true}
 }
 
 // readStore returns a store, or nil if it has no samples that can be checked.
@@ -452,7 +444,7 @@ func (u *Cache) Generate(
 	}
 
 	work.Samples = missing
-	return generator(u.store.withReading(ctx), work, func(index uint64, members []loop.Member) error {
+	return generator(child.WithCallFiles(ctx, u.store.KeepsCallFiles), work, func(index uint64, members []loop.Member) error {
 		_ = u.store.add(requests[index], members) // the store is only a cache
 		return emit(index, members)
 	})

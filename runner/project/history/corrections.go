@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 
-	"hone/dataio/behaviours"
 	"hone/loop/arms"
 	"hone/runner/project"
 )
@@ -21,18 +20,12 @@ func (e *Entry) takeOver(other *Entry) {
 	e.Corrects[other.Name] = other.Suffix
 	delete(e.Corrects, e.Name)
 	e.SharedCheckpoint = cmp.Or(e.SharedCheckpoint, other.SharedCheckpoint)
-	e.CorrectedReader = cmp.Or(other.CallbackVersion(), behaviours.Summaries) // release 0.4 stored no terms
-}
-
-// CallbackVersion returns the version under which callbacks measure the entry's trainings. They must agree with those
-// that it takes over, whose results are already chosen.
-func (e *Entry) CallbackVersion() behaviours.Version {
-	return cmp.Or(e.CorrectedReader, e.Terms.Reader)
 }
 
 // isCorrectedBy reports whether the entry has results that could not be read, and the sources would train as it did.
 func (e *Entry) isCorrectedBy(sources *project.Sources) bool {
-	return e.Unread != nil && !e.EditedMidway && sources.Under(e.Terms).TrainsAlike(e.Files, e.Unread)
+	mayBeTakenOver := e.Unread != nil && !e.EditedMidway && !e.HasOutdatedTerms()
+	return mayBeTakenOver && sources.Under(e.Terms).TrainsAlike(e.Files, e.Unread)
 }
 
 // CorrectedCampaigns returns [project.Job].Corrects for an arm and a seed.

@@ -3,7 +3,6 @@ package history
 import (
 	"testing"
 
-	"hone/dataio/behaviours"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
 )
@@ -28,8 +27,8 @@ func beginProject(t *testing.T) *History {
 
 func TestOnlyACorrectionOfHowResultsAreReadKeepsTheTrainings(t *testing.T) {
 	for name, c := range map[string]struct {
-		file, text   string
-		fresh, keeps bool
+		file, text               string
+		fresh, keeps, isOutdated bool
 	}{
 		"rename":             {file: "hone.yaml", text: "rename: {a: label}", keeps: true},
 		"a task":             {file: "space.yaml", text: "tasks: [{name: t, metrics: [{name: ap, better: higher}]}]", keeps: true},
@@ -38,6 +37,7 @@ func TestOnlyACorrectionOfHowResultsAreReadKeepsTheTrainings(t *testing.T) {
 		"the seed":           {file: "campaign.yaml", text: "seed: 2"},
 		"the trainer":        {file: "fit.sh", text: "x"},
 		"the trainer's data": {file: "real/test/a.png", text: "x"},
+		"outdated terms":     {file: "hone.yaml", text: "rename: {a: label}", isOutdated: true},
 		"--fresh":            {file: "hone.yaml", fresh: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -45,7 +45,10 @@ func TestOnlyACorrectionOfHowResultsAreReadKeepsTheTrainings(t *testing.T) {
 			sources, err := failed.project.OpenSources()
 			foldertest.Must(t, err)
 			failed.Current.Unread = sources.TrainingInputs()
-			failed.Current.Terms.Reader = behaviours.InterruptedTables
+			failed.Current.Terms.Version = project.TermsVersion
+			if c.isOutdated {
+				failed.Current.Terms.Version--
+			}
 			foldertest.Must(t, sources.Close())
 			foldertest.Must(t, failed.Save())
 			foldertest.AppendTo(t, "hone.yaml", "ground_truth: {held-out: truth}\n")
@@ -55,9 +58,6 @@ func TestOnlyACorrectionOfHowResultsAreReadKeepsTheTrainings(t *testing.T) {
 
 			if keeps := h.Current.Corrects["c"] != ""; keeps != c.keeps {
 				t.Errorf("the trainings are kept: %t, want %t", keeps, c.keeps)
-			}
-			if version := h.Current.CallbackVersion(); version.Behaviours().Results.TakesLastEvaluation != c.keeps {
-				t.Errorf("callbacks measure further trainings under version %d", version)
 			}
 		})
 	}

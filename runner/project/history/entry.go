@@ -1,9 +1,9 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 
-	"hone/dataio/behaviours"
 	"hone/runner/project"
 )
 
@@ -63,7 +63,7 @@ type Entry struct {
 	// scenarios: see [History.PlanCounts].
 	Counts []uint64 `json:"counts,omitempty"`
 	Design string   `json:"design,omitempty"`
-	// PlansSeeds is set unless an earlier release began the entry, and may have shown results without recording a plan.
+	// PlansSeeds is set unless an earlier release began the entry, which then has [project.FirstTerms].
 	PlansSeeds bool `json:"plans_seeds,omitempty"`
 
 	// Terms are those with which the experiment began. Releases up to 0.4 stored none, and only 0.3 stored Inputs.
@@ -74,8 +74,8 @@ type Entry struct {
 	Unread *project.TrainingInputs `json:"unread,omitempty"`
 	// Corrects has, by name, the Suffix of each entry whose finished trainings this one may take over.
 	Corrects map[string]string `json:"corrects,omitempty"`
-	// CorrectedReader is the version under which callbacks have measured those trainings.
-	CorrectedReader behaviours.Version `json:"corrected_reader,omitempty"`
+	// CorrectedVersion is the version of the terms of those trainings. Only releases 0.6 and 0.7 wrote it.
+	CorrectedVersion int `json:"corrected_reader,omitempty"`
 }
 
 // Before says where the data of the key before are.
@@ -100,6 +100,11 @@ func (e *Entry) Reference() string {
 		return e.Terms.Objects.Dataset
 	}
 	return e.Photographs
+}
+
+// HasOutdatedTerms reports whether the entry's trainings were measured by other rules than further ones would be.
+func (e *Entry) HasOutdatedTerms() bool {
+	return cmp.Or(e.CorrectedVersion, e.Terms.Version) < project.TermsVersion
 }
 
 // TrainedTogether reports whether one run has trained all the campaigns, as far as the history tells. A history that

@@ -34,6 +34,8 @@ type History struct {
 	changedData string
 	// isReadOnly is set by [History.Borrow].
 	isReadOnly bool
+	// startsAnew is set by [History.StartAnew].
+	startsAnew bool
 	// data has the digests with which the run began.
 	data map[string]string
 
@@ -72,6 +74,10 @@ func (h *History) Choose(run Request) (replaces bool, err error) {
 		return false, err
 	}
 
+	if h.startsAnew {
+		run.Fresh = true
+		run.Resume = false
+	}
 	if run.Fresh {
 		h.EndCorrections()
 	}
@@ -103,6 +109,9 @@ func (h *History) Choose(run Request) (replaces bool, err error) {
 	return replaces, nil
 }
 
+// StartAnew makes [History.Choose] add an entry, whatever the request says.
+func (h *History) StartAnew() { h.startsAnew = true }
+
 // find returns the last entry that a run can continue, or else a new one without a name, and the server's last entry.
 func (h *History) find(run *Request) (match, last Entry) {
 	match = Entry{
@@ -124,7 +133,7 @@ func (h *History) find(run *Request) (match, last Entry) {
 		if entry.Files == nil && h.matchesEarlierRelease(&entry, run.Sources) {
 			entry.Files = run.Sources.Digests()
 		}
-		if entry.Terms.Reader == 0 && (entry.Inputs != nil || !entry.PlansSeeds) {
+		if entry.Terms.Version == 0 && (entry.Inputs != nil || !entry.PlansSeeds) {
 			entry.Terms = project.FirstTerms()
 		}
 		last = entry

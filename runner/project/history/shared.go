@@ -104,5 +104,5 @@ func (e *Entry) setLocal(from *Entry) {
 	e.Outdated = from.Outdated
 	e.Unread = from.Unread
 	e.Corrects = from.Corrects
-	e.CorrectedReader = from.CorrectedReader
+	e.CorrectedVersion = from.CorrectedVersion
 }

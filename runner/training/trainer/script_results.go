@@ -225,8 +225,7 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 	s.explainReading(set, strings.TrimPrefix(path, s.resultsDir+"/"), results)
 
 	// The campaign learns from its own samples under the name of their dataset.
-	hasOwnSamples := results.Unseen > 0 && !s.Terms.Reader.Behaviours().Results.KeepsSetOfOwnSamples
-	if hasOwnSamples && (set == s.BaseCampaign.Name || !s.LearnsFrom(set)) {
+	if results.Unseen > 0 && (set == s.BaseCampaign.Name || !s.LearnsFrom(set)) {
 		set = dataset
 	}
 	return s.send(ctx, s.Client.PostOutcomes, results, editionOf(set, s.setVersion, options.IsImported))
@@ -252,8 +251,7 @@ func (s *scriptResults) checkOrigin(set, file string, results *evalfile.Results)
 
 	// Summaries name no examples, so nothing else would show that the verdict's set has steered.
 	const remedy = "give each set its own entry under outcomes, or under ground_truth"
-	isChecked := results.Origin != "" && !s.Terms.Reader.Behaviours().Results.AllowsSharedOrigin
-	if isChecked && s.LearnsFrom(set) != s.LearnsFrom(other) {
+	if results.Origin != "" && s.LearnsFrom(set) != s.LearnsFrom(other) {
 		return fmt.Errorf("the results of %s and %s both come from %s, but a set that steers cannot give the verdict: %s",
 			other, set, origin, remedy)
 	}
@@ -325,7 +323,6 @@ func (s *scriptResults) readOptions() evalfile.Options {
 		Tracker: tracker.Reader{Command: child.Command},
 		Classes: s.Script.Classes,
 		Masks:   s.Masks,
-		Version: s.Terms.Reader,
 		Columns: tablefile.OutcomeNames{
 			Space:           &s.Space,
 			Metrics:         s.ReportedMetrics(),
