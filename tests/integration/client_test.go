@@ -429,6 +429,7 @@ func (p *published) serve(t *testing.T) *service {
 	s := newService(t)
 	p.dataset = api.Dataset{Name: "loop", Version: 1, Samples: int64(len(p.rows)), Manifest: sha256.Sum256(p.manifest()), Split: "train"}
 	s.answer("GET /v1/datasets/loop", api.DatasetList{Datasets: []api.Dataset{p.dataset}})
+	s.answer("GET /v1/datasets/loop/1/provenance", api.Provenance{})
 	s.mux.HandleFunc("GET /v1/datasets/loop/1/manifest", func(w http.ResponseWriter, _ *http.Request) { w.Write(p.manifest()) })
 	s.mux.HandleFunc("POST /v1/samples", func(w http.ResponseWriter, r *http.Request) {
 		var wanted api.Wanted

@@ -93,7 +93,8 @@ func TestReleasedFlags(t *testing.T) {
 		command, rest, _ := strings.Cut(line, "\t")
 		name, kind, _ := strings.Cut(rest, "\t")
 		gone := "hone " + command
-		if name != "" {
+		hasCommand := stillParses(command, "", "") == nil
+		if hasCommand {
 			gone = "--" + name
 		}
 		if err := stillParses(command, name, kind); err != nil && !hasUpgradeStep(t, gone) {
