@@ -11,7 +11,8 @@ const (
 	NightWaiting  = "waiting"
 )
 
-// The actions of a [LoopEntry]. People take the first four. The last two are the results of the command on_promotion.
+// The actions of a [LoopEntry]. People take the first four. The last two say whether the folder production
+// and the command on_promotion have got the model.
 const (
 	LoopPromote      = "promote"
 	LoopRollback     = "rollback"
@@ -43,12 +44,13 @@ type Night struct {
 
 // NightPhotographs says what a night did with the camera's photographs.
 type NightPhotographs struct {
-	Dataset     string `json:"dataset,omitempty" doc:"Their dataset version. Omitted if there were no new ones"`
-	Imported    int64  `json:"imported"`
-	Changed     bool   `json:"changed,omitempty" doc:"They are unlike those of the earlier nights"`
-	FitsCamera  bool   `json:"fits_camera,omitempty" doc:"The camera was fitted to them"`
-	AskedLabels int    `json:"asked_labels,omitempty"`
-	CanMeasure  bool   `json:"can_measure,omitempty" doc:"The project can measure its models on random labels"`
+	Dataset      string `json:"dataset,omitempty" doc:"Their dataset version. Omitted if there were no new ones"`
+	Imported     int64  `json:"imported"`
+	Changed      bool   `json:"changed,omitempty" doc:"They are unlike those of the earlier nights"`
+	FitsCamera   bool   `json:"fits_camera,omitempty" doc:"The camera was fitted to them"`
+	AskedLabels  int    `json:"asked_labels,omitempty"`
+	RandomLabels int    `json:"random_labels,omitempty" doc:"Those of asked_labels that the server has drawn at random"`
+	CanMeasure   bool   `json:"can_measure,omitempty" doc:"The project can measure its models on random labels"`
 }
 
 // NightModel is a trained model. Hone does not store its files.

@@ -30,7 +30,7 @@ type Gate struct {
 }
 
 // gate compares the two models on all real sets or, if neither has real outcomes, on the best synthetic set.
-func (r *Request) gate(ctx context.Context, names [2]string, isRequired func(set string) bool) (*Gate, error) {
+func (r *Request) gate(ctx context.Context, names [2]string, scope Scope) (*Gate, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
@@ -56,6 +56,11 @@ func (r *Request) gate(ctx context.Context, names [2]string, isRequired func(set
 	if err != nil {
 		return nil, err
 	}
+	pairings = slices.DeleteFunc(pairings, func(p *pairing) bool {
+		isNamed := scope.WithoutTotalsOf != "" && humanize.Unversioned(p.set.Name) == scope.WithoutTotalsOf
+		return isNamed && p.overall().Kind == losses.Total
+	})
+
 	trained, hasTrained := lists.First(omitted, func(row setRow) bool { return row.IsTrainedOn })
 	if hasTrained && len(pairings) == 0 {
 		return nil, trainedOnError(trained.Name)
@@ -67,7 +72,7 @@ func (r *Request) gate(ctx context.Context, names [2]string, isRequired func(set
 	out := decideGate(names, pairings)
 	out.Omitted = lists.Map(omitted, func(row setRow) string { return row.Name })
 	if out.Conclusion == NotWorse {
-		if err := current.requireComparedSets(ctx, out, pairings, omitted, isRequired); err != nil {
+		if err := current.requireComparedSets(ctx, out, pairings, omitted, scope.IsRequired); err != nil {
 			return nil, err
 		}
 	}

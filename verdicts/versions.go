@@ -16,6 +16,8 @@ type Scope struct {
 	Space, EvalSet string
 	// IsRequired, if set, selects the sets on which the models must be comparable for the new one to pass.
 	IsRequired func(set string) bool
+	// WithoutTotalsOf names a set whose totals, such as a mAP, decide nothing. It has no version.
+	WithoutTotalsOf string
 }
 
 // Versions decides whether the second of two model versions, given as LINE@VERSION, may replace the first.
@@ -69,7 +71,7 @@ func Versions(ctx context.Context, client *api.Client, names [2]string, scope Sc
 	if scope.IsRequired == nil {
 		scope.IsRequired = func(string) bool { return true }
 	}
-	return request.gate(ctx, names, scope.IsRequired)
+	return request.gate(ctx, names, scope)
 }
 
 // readSeals notes which of two models are unsealed, and the sequence that includes all their outcomes.

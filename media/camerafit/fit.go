@@ -12,6 +12,7 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/space"
 	"hone/media/camera"
@@ -192,7 +193,7 @@ func (f *fitter) read(ctx context.Context, renders, photographs description.Set,
 		return err
 	}
 	if len(f.stages[0].photographs) < nearestImages {
-		return errors.New("too few of the real images are readable to fit the camera")
+		return invalid.Errorf("", "it needs at least %d readable real images", nearestImages)
 	}
 	return nil
 }

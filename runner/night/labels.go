@@ -1,13 +1,10 @@
 package night
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
 	"hone/api"
 	"hone/api/queuename"
@@ -15,206 +12,127 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/keytag"
-	"hone/loop/space"
 	"hone/runner/night/files"
-	"hone/runner/project"
+	"hone/runner/night/plan"
+	"hone/runner/night/steps"
 	"hone/runner/training/checks"
-	"hone/runner/userdata/labelrequest"
 	"hone/spec/usage"
-	"hone/verdicts/promotion"
 )
 
-// This file asks for a night's labels, and reads the answers to the earlier requests.
+// labelQueue implements [steps.Labels].
+type labelQueue struct{ *session }
 
-// answers publishes the answers so far. There are none before the first request.
-func (r *nightRun) answers(ctx context.Context) (api.Answers, error) {
-	hasAsked := func(n *api.Night) bool { return n.Photographs != nil && n.Photographs.AskedLabels > 0 }
-	if !slices.ContainsFunc(r.standing.Nights, hasAsked) {
-		return api.Answers{}, nil
-	}
-	return r.ws.Client.PublishAnswers(ctx, r.photographsName())
-}
-
-// addAnswers adds the labels of the chosen photographs to those that the trainer mixes in, and returns their dataset.
-func (r *nightRun) addAnswers(ctx context.Context) (datasets []string, _ error) {
-	warning, err := r.sorting().Collect(ctx, r.ws.Client, r.name, r.photographsName())
-	if err != nil {
-		return nil, err
-	}
+func (q *labelQueue) Collect(ctx context.Context) error {
+	warning, err := q.sorting().Collect(ctx, q.ws.Client, q.name, q.photographsName())
 	if warning != "" {
-		r.ws.WarnNow(humanize.Printable(warning))
+		q.ws.WarnNow(humanize.Printable(warning))
 	}
-
-	answers, err := r.answers(ctx)
-	if err != nil {
-		return nil, err
-	}
-	rows, err := files.Rows(ctx, r.ws.Client, answers.Chosen)
-	if err != nil {
-		return nil, err
-	}
-	set, _, err := r.writeAnswers(ctx, "chosen", rows)
-	if err != nil || set == nil {
-		return nil, err
-	}
-
-	r.ws.Trainer.Labelled = labelled.Join(r.ws.Trainer.Labelled, set)
-	r.ws.Script.Labels = cmp.Or(r.ws.Script.Labels, new(keytag.Defaults[project.LabelsKey]()))
-	return []string{answers.Chosen}, nil
+	return err
 }
 
-// isDetector reports whether the model finds objects.
-func (r *nightRun) isDetector() bool {
-	return r.ws.Script.Format == "yolo" || r.ws.Script.Format == "coco"
+func (q *labelQueue) Answers(ctx context.Context) (answers steps.Answers, _ error) {
+	published, err := q.ws.Client.PublishAnswers(ctx, q.photographsName())
+	if errors.Is(err, loop.ErrNotFound) { // the loop has no photographs
+		return answers, nil
+	}
+	if err != nil {
+		return answers, err
+	}
+	answers.Dataset = published.Chosen
+	answers.Chosen, err = files.Rows(ctx, q.ws.Client, published.Chosen)
+	if err != nil {
+		return answers, err
+	}
+	answers.Drawn, err = files.Rows(ctx, q.ws.Client, published.Random)
+	return answers, err
 }
 
-// writeAnswers writes the usable ones of some answers as a labelled folder, and as one that has only their images. The
-// set is nil if they name no class or text, because no reader accepts such a folder. No answer may stop the loop.
-func (r *nightRun) writeAnswers(
-	ctx context.Context, name string, rows []api.Row,
-) (_ *labelled.Set, images string, _ error) {
-	folder := files.Images{Dir: filepath.Join(r.stateDir, name)}
-	all, err := folder.Update(ctx, r.ws.Client, rows, func(row *api.Row) string { return r.dayOf(row) + "_" + name + "-" })
-	if err != nil {
-		return nil, "", err
-	}
-
-	// To a detector, an image with none of the classes is a background.
-	var usable, unsuitable []files.Image
-	for _, image := range all {
-		switch {
-		case labelled.CheckAnswer(r.ws.Script.Format, image.Answer) != nil:
-			unsuitable = append(unsuitable, image)
-		case !image.Answer.None || r.isDetector():
-			usable = append(usable, image)
+func (q *labelQueue) Photographs(ctx context.Context, night *api.Night) ([]plan.Photograph, error) {
+	rows, err := files.Rows(ctx, q.ws.Client, night.Photographs.Dataset)
+	var distinct []plan.Photograph
+	isSeen := map[loop.Digest]bool{}
+	for _, row := range rows {
+		if !isSeen[row.Digest] {
+			distinct = append(distinct, plan.Photograph{Digest: row.Digest, Example: row.Example, Day: night.Day})
 		}
+		isSeen[row.Digest] = true
 	}
-	if len(unsuitable) > 0 {
-		r.ws.Warnf("Left out %s of a kind that the format %s cannot use, such as that for %s. "+
-			"To replace them: hone label import FILE --overrule", humanize.Count(len(unsuitable), "answer"),
-			r.ws.Script.Format, humanize.Printable(unsuitable[0].Example))
-	}
-
-	dir := folder.Dir + "-labelled"
-	images = folder.Dir + "-images"
-	if err := errors.Join(folder.Link(dir, usable), folder.Link(images, usable)); err != nil || len(usable) == 0 {
-		return nil, "", err
-	}
-	answers := lists.Map(usable, func(i files.Image) api.Label { return i.Answer })
-	if _, err := labelled.WriteAnswers(dir, r.ws.Script.Format, answers); err != nil {
-		return nil, "", err
-	}
-
-	set, err := labelled.Read(dir, r.ws.Reading(""))
-	if errors.Is(err, labelled.ErrNoLabels) || (err == nil && r.isDetector() && len(set.Classes) == 0) {
-		return nil, "", nil
-	}
-	return set, images, err
+	return distinct, err
 }
 
-// dayOf returns the night that has imported the photograph of an answer.
-func (r *nightRun) dayOf(answer *api.Row) string {
-	example, _ := queuename.Parse(answer.Example)
-	return cmp.Or(r.nightWithPhotographs(humanize.Versioned(example.Dataset, example.Version)), &r.night).Day
-}
-
-// askForLabels adds tonight's request to the label queue, unless an earlier attempt has.
-func (r *nightRun) askForLabels(ctx context.Context) error {
-	photographs := r.night.Photographs
-	if photographs == nil || photographs.Dataset == "" || r.ws.Nightly.Ask == 0 {
-		return nil
-	}
-	rows, err := files.Rows(ctx, r.ws.Client, photographs.Dataset)
-	if err != nil {
-		return err
-	}
-	folder := files.Images{Dir: filepath.Join(r.stateDir, "tonight")}
+func (q *labelQueue) Ask(ctx context.Context, question *steps.Question) (request api.LabelRequest, _ error) {
+	folder := files.Images{Dir: filepath.Join(q.stateDir, "tonight")}
 	defer folder.Remove()
-	images, err := folder.Update(ctx, r.ws.Client, rows, func(*api.Row) string { return r.night.Day + "_" })
-	if err != nil || len(images) == 0 {
-		return err
-	}
-
-	classes := r.offeredClasses()
-	name := "night-" + r.night.Day
-	request, err := r.ws.Client.LabelRequest(ctx, r.name, name)
-	if errors.Is(err, loop.ErrNotFound) {
-		request, err = r.requestLabels(ctx, api.LabelQuestion{Name: name, Classes: classes}, folder.Dir, images)
-	}
+	images, err := folder.Update(ctx, q.ws.Client, question.Photographs, "" /* infix */)
 	if err != nil {
-		return err
-	}
-	photographs.AskedLabels = request.Total
-	drawn := lists.Count(request.Examples, func(item api.LabelledItem) bool { return item.Random })
-	r.terms.DueRandomLabels = max(0, r.dueRandomLabels()-drawn)
-	if r.isDetector() {
-		r.notes = append(r.notes, "To draw the boxes in Label Studio: hone label export tasks.json --tool rectangle")
-	}
-	if r.ws.Script.Format != "imagefolder" { // a folder can state only a class
-		return nil
+		return request, err
 	}
 
+	asked := api.LabelQuestion{Name: "night-" + q.day, Classes: offeredClasses(q.ws.Project, question.Tonight)}
+	request, err = q.ws.Client.LabelRequest(ctx, q.name, asked.Name)
+	if errors.Is(err, loop.ErrNotFound) {
+		request, err = q.request(ctx, question, asked, folder.Dir, images)
+	}
+	switch {
+	case err != nil:
+	case q.isDetector():
+		q.notef("To draw the boxes in Label Studio: hone label export tasks.json --tool rectangle")
+	case q.ws.Script.Format == "imagefolder": // a folder can state only a class
+		err = q.offerForSorting(ctx, request.Examples, asked.Classes, folder.Dir, images)
+	}
+	return request, err
+}
+
+func (q *labelQueue) request(
+	ctx context.Context, question *steps.Question, asked api.LabelQuestion, dir string, images []files.Image,
+) (request api.LabelRequest, _ error) {
+	candidates, err := q.choosePhotographs(ctx, question, dir, images)
+	if err != nil {
+		return request, err
+	}
+	asked.Dataset, asked.Version, err = usage.ParseVersioned(question.Tonight.Night.Photographs.Dataset)
+	if err != nil {
+		return request, err
+	}
+	return q.ws.Client.RequestLabels(ctx, q.name, api.NewLabelRequest{
+		LabelQuestion: asked,
+		Examples:      lists.Map(candidates, func(i files.Image) string { return i.Example }),
+		Take:          question.Chosen,
+		Random:        question.Random,
+	})
+}
+
+// offerForSorting copies the photographs of a request from dir into the folder to-label.
+func (q *labelQueue) offerForSorting(
+	ctx context.Context, requested []api.LabelledItem, classes []string, dir string, images []files.Image,
+) error {
 	paths := map[string]string{}
-	for _, item := range request.Examples {
+	for _, item := range requested {
 		example, _ := queuename.Parse(item.Example)
 		if image, found := lists.First(images, func(i files.Image) bool { return i.Example == example.Name }); found {
-			paths[item.Example] = filepath.Join(folder.Dir, image.File)
+			paths[item.Example] = filepath.Join(dir, image.File)
 		}
 	}
-	if err := r.sorting().Offer(paths, classes); err != nil {
+	if err := q.sorting().Offer(paths, classes); err != nil {
 		return err
 	}
-	if err := r.ws.Client.RecordExport(ctx, r.name, "a night", lists.SortedKeys(paths), false /* asTasks */); err != nil {
-		r.ws.Warnf("The photographs in to-label may expire before they are sorted: %v.", err)
+	if err := q.ws.Client.RecordExport(ctx, q.name, "a night", lists.SortedKeys(paths), false /* asTasks */); err != nil {
+		q.ws.Warnf("The photographs in to-label may expire before they are sorted: %v.", err)
 	}
 	return nil
-}
-
-// offeredClasses returns the possible answers. The evaluation data may lack a rare class that the model is trained on.
-func (r *nightRun) offeredClasses() []string {
-	offered := (&labelrequest.Asker{Project: r.ws.Project}).OfferedClasses()
-	trained := lists.Set(lists.SortedValues(r.local.Classes))
-	hasOtherNames := slices.ContainsFunc(offered, func(class string) bool { return !trained[class] })
-	if len(offered) == 0 || len(r.ws.Script.Classes) > 0 || hasOtherNames {
-		return offered
-	}
-	return lists.SortedKeys(trained)
-}
-
-func (r *nightRun) requestLabels(
-	ctx context.Context, question api.LabelQuestion, dir string, images []files.Image,
-) (request api.LabelRequest, _ error) {
-	chosen, err := r.choosePhotographs(ctx, dir, images, question.Classes)
-	if err != nil {
-		return request, err
-	}
-	question.Dataset, question.Version, err = usage.ParseVersioned(r.night.Photographs.Dataset)
-	if err != nil {
-		return request, err
-	}
-
-	// Labels help most after a change, so the random ones leave some photographs to train on.
-	random := max(randomLabels, min(r.dueRandomLabels(), len(images)-r.ws.Nightly.Ask))
-	return r.ws.Client.RequestLabels(ctx, r.name, api.NewLabelRequest{
-		LabelQuestion: question,
-		Examples:      lists.Map(chosen, func(i files.Image) string { return i.Example }),
-		Take:          r.ws.Nightly.Ask,
-		Random:        min(random, len(images)),
-	})
 }
 
 // candidatesPerLabel allows for the photographs that the server draws at random, or has asked for on an earlier day.
 const candidatesPerLabel = 6
 
-// choosePhotographs returns the candidates for a label, the best first: those of which the model that will be in
-// production is least sure, or else varied ones. It leaves out test images.
-func (r *nightRun) choosePhotographs(
-	ctx context.Context, dir string, images []files.Image, classes []string,
+// choosePhotographs returns the candidates for a label, the best first: those of which the chooser is least sure, or
+// else varied ones. It leaves out test images.
+func (q *labelQueue) choosePhotographs(
+	ctx context.Context, question *steps.Question, dir string, images []files.Image,
 ) (chosen []files.Image, err error) {
-	count := min(r.ws.Nightly.Ask, len(images))
-	if r.ws.Predict != "" {
-		chosen, err = r.leastSure(ctx, dir, images, classes)
+	count := min(question.Chosen, len(images))
+	if q.ws.Predict != "" {
+		chosen, err = q.leastSure(ctx, question, dir, images)
 		if err != nil {
 			return nil, err
 		}
@@ -237,54 +155,29 @@ func (r *nightRun) choosePhotographs(
 
 	isHeldOut := func(some ...files.Image) bool {
 		paths := lists.Map(some, func(i files.Image) string { return filepath.Join(dir, i.File) })
-		return checks.RefuseTestImages(ctx, r.ws.Project, r.ws.Sources.TrainingPaths(), paths, func(string) {}) == nil
+		return checks.RefuseTestImages(ctx, q.ws.Project, q.ws.Sources.TrainingPaths(), paths, func(string) {}) == nil
 	}
 	if !isHeldOut(chosen...) {
 		chosen = lists.Filter(chosen, func(i files.Image) bool { return isHeldOut(i) })
-		r.ws.Warnf("Some photographs of %s are also test images, so Hone does not train on them.", r.ws.Nightly.Photographs)
+		q.ws.Warnf("Some photographs of %s are also test images, so Hone does not train on them.", q.ws.Nightly.Photographs)
 	}
 	return chosen, ctx.Err()
 }
 
 // leastSure orders the images by their margins. It returns none, with a warning, if the predictions have no scores.
-func (r *nightRun) leastSure(ctx context.Context, dir string, images []files.Image, classes []string) ([]files.Image, error) {
-	night := &r.night
-	if production := r.standing.Production(); night.State == api.NightRefused && r.results.Keep(production) == nil {
-		night = production
-	}
-	predictions, err := r.predict(ctx, night, dir)
+func (q *labelQueue) leastSure(
+	ctx context.Context, question *steps.Question, dir string, images []files.Image,
+) ([]files.Image, error) {
+	predictions, err := predict(ctx, q.session, question.Chooser.Night, dir)
 	if err != nil {
 		return nil, err
 	}
 
-	ranking := files.Ranking{Classes: classes, IsDetector: r.isDetector(), Urgent: r.lostClasses()}
+	classes := offeredClasses(q.ws.Project, question.Chooser)
+	ranking := files.Ranking{Classes: classes, IsDetector: q.isDetector(), Urgent: question.Urgent}
 	ordered, err := ranking.ByMargin(predictions, images)
 	if err != nil {
-		r.ws.Warnf("predict: Hone has chosen varied photographs to label, because %v.", err)
+		q.ws.Warnf("predict: Hone has chosen varied photographs to label, because %v.", err)
 	}
 	return ordered, nil
-}
-
-// lostClasses returns the names and the numbers of the classes in which alone tonight's model is worse. Without labels
-// for them, one model that was lucky in a class can keep all better ones out of production.
-func (r *nightRun) lostClasses() (lost []string) {
-	for _, comparison := range r.night.Comparisons {
-		if slices.Contains(comparison.Worse, promotion.Everything) {
-			return nil
-		}
-		for _, slice := range comparison.Worse {
-			factor, class, _ := strings.Cut(slice, "=")
-			if factor == space.CriterionLabel || factor == r.ws.ClassFactor() {
-				lost = append(lost, class)
-			}
-		}
-	}
-
-	names := lists.Set(lost)
-	for number, class := range r.local.Classes {
-		if names[class] {
-			lost = append(lost, strconv.Itoa(number))
-		}
-	}
-	return lost
 }

@@ -13,8 +13,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/loop/space"
 	"hone/runner/generation/request"
+	"hone/runner/night/steps"
 	"hone/runner/project"
 	"hone/runner/project/history"
 	"hone/runner/training/trainer"
@@ -29,158 +29,129 @@ import (
 
 const loopDescription = "The nightly loop of the project "
 
-// createSpace gives a new loop its space, and the data of its experiment's best arm.
-func (r *nightRun) createSpace(ctx context.Context) error {
-	existing, err := request.FetchSpace(ctx, r.ws.Client, r.name, 1)
+func (g *generator) FindLaunch(ctx context.Context) (launch steps.Launch, _ error) {
+	existing, err := request.FetchSpace(ctx, g.ws.Client, g.name, 1)
 	if err == nil && !strings.HasPrefix(existing.Description, loopDescription) {
-		return loop.Conflict("", "the loop needs the space %s, but the server has another of that name: change the name in %s",
-			r.name, r.ws.Path(r.ws.CampaignFile.Name))
+		return launch, loop.Conflict("", "the loop needs the space %s, but the server has another of that name: change the name in %s",
+			g.name, g.ws.Path(g.ws.CampaignFile.Name))
 	}
 	if err != nil && !errors.Is(err, loop.ErrNotFound) {
-		return err
+		return launch, err
 	}
 
-	arm, err := r.findLaunch(ctx)
-	if err != nil {
-		return err
+	arm, err := g.findArm(ctx)
+	if err != nil || arm.Name == "" {
+		return launch, err
 	}
-	if err := r.storePlainSpace(ctx); err != nil || arm == nil {
-		return err
+	models, err := g.ws.Trainer.SealedModels(ctx, arm.Name)
+	if err != nil {
+		return launch, err
+	}
+	round := humanize.Versioned(arm.Name, arm.Round)
+	launch.Datasets = []string{round}
+	if newest, found := lists.First(models, func(m api.Model) bool { return m.Version == fmt.Sprint(arm.Round) }); found {
+		launch.Datasets = trainer.DatasetsOf(newest)
+	}
+	if verdicts.IsPlaceholder(arm.Membership) { // its campaign has generated no data
+		return launch, nil
 	}
 
 	// The arm's space has its camera. The fitted space would exclude, for good, the values that the arm has not needed.
-	isUnchanged, err := r.isSpaceOf(ctx, arm)
+	isUnchanged, err := g.isSpaceOf(ctx, &arm)
 	if err != nil || !isUnchanged {
-		return err
+		return launch, err
 	}
-	document, err := r.spaceDocument(ctx, arm.Space)
-	if err != nil {
-		return err
-	}
-	r.terms.Predecessor = humanize.Versioned(arm.Name, arm.Round)
-	r.terms.NeedsCamera = false // the arm has the camera, or has won without it
-	_, err = r.putSpace(ctx, document)
-	return err
+	launch.Round = round
+	launch.Space, err = g.spaceDocument(ctx, arm.Space)
+	return launch, err
 }
 
-// findLaunch sets the datasets of the launch, and returns the campaign of the arm that has them, if there is one.
-func (r *nightRun) findLaunch(ctx context.Context) (*api.Campaign, error) {
-	list, err := r.ws.Client.Experiments(ctx, api.ListQuery{Search: r.ws.BaseCampaign.Name})
+// findArm returns the campaign of the best arm of the project's experiment. It is zero if there is no experiment.
+func (g *generator) findArm(ctx context.Context) (none api.Campaign, _ error) {
+	list, err := g.ws.Client.Experiments(ctx, api.ListQuery{Search: g.ws.BaseCampaign.Name})
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	experiment, found := lists.First(list.Experiments, func(e api.ExperimentSummary) bool {
-		isOwn := !r.ws.IsEmbedded() || slices.Contains(history.Names(), e.Experiment)
-		return isOwn && e.Project == r.ws.BaseCampaign.Name && e.Space == r.ws.Space.Name && e.State == api.ExperimentDone
+		isOwn := !g.ws.IsEmbedded() || slices.Contains(history.Names(), e.Experiment)
+		return isOwn && e.Project == g.ws.BaseCampaign.Name && e.Space == g.ws.Space.Name && e.State == api.ExperimentDone
 	})
 	switch {
-	case !found && r.ws.Before != "" && !r.isCheck:
-		return nil, loop.Conflict("", "the nights train on the data of before, which an experiment imports: run hone run first")
-	case !found && r.isCheck:
-		return nil, nil //nolint:nilnil // the temporary server has no experiment
+	case !found && g.ws.Before != "" && !g.isCheck:
+		return none, loop.Conflict("", "the nights train on the data of before, which an experiment imports: run hone run first")
+	case !found && g.isCheck:
+		return none, nil // the temporary server has no experiment
 	case !found:
-		r.notes = append(r.notes, "The server has no finished experiment of this project, so the loop begins without samples.")
-		return nil, nil //nolint:nilnil // there is no arm
+		g.notef("The server has no finished experiment of this project, so the loop begins without samples.")
+		return none, nil
 	}
 
 	name, _, err := request.BestArm(&experiment)
 	if errors.Is(err, loop.ErrConflict) { // no arm of Hone's has won
 		name = experiment.Arms[0]
 	}
-	c, err := r.ws.Client.Campaign(ctx, arms.Campaign(experiment.Experiment, name, 0))
+	c, err := g.ws.Client.Campaign(ctx, arms.Campaign(experiment.Experiment, name, 0))
 	if err != nil {
-		return nil, fmt.Errorf("the loop begins with the arm %s of experiment %s: %w", name, experiment.Experiment, err)
+		return none, fmt.Errorf("the loop begins with the arm %s of experiment %s: %w", name, experiment.Experiment, err)
 	}
-	models, err := r.ws.Trainer.SealedModels(ctx, c.Name)
-	if err != nil {
-		return nil, err
-	}
-
-	r.terms.Launch = []string{humanize.Versioned(c.Name, c.Round)}
-	if newest, found := lists.First(models, func(m api.Model) bool { return m.Version == fmt.Sprint(c.Round) }); found {
-		r.terms.Launch = trainer.DatasetsOf(newest)
-	}
-	r.notes = append(r.notes, fmt.Sprintf("The loop begins with the data of the arm %s of experiment %s.", name, experiment.Experiment))
-	if verdicts.IsPlaceholder(c.Membership) {
-		return nil, nil //nolint:nilnil // its campaign has generated no data
-	}
-	return &c, nil
+	g.notef("The loop begins with the data of the arm %s of experiment %s.", name, experiment.Experiment)
+	return c, nil
 }
 
 // isSpaceOf reports whether the project's space is still that of an arm's experiment.
-func (r *nightRun) isSpaceOf(ctx context.Context, arm *api.Campaign) (bool, error) {
-	terms, err := workspace.StoredTerms(ctx, r.ws.Client, arm.Membership.Experiment)
+func (g *generator) isSpaceOf(ctx context.Context, arm *api.Campaign) (bool, error) {
+	terms, err := workspace.StoredTerms(ctx, g.ws.Client, arm.Membership.Experiment)
 	if err != nil {
 		return false, err
 	}
-	stored, err := r.ws.Client.ShowSpace(ctx, r.ws.Space.Name, terms.SpaceVersion)
-	return stored.Document == string(r.ws.SpaceFile.Text), err
+	stored, err := g.ws.Client.ShowSpace(ctx, g.ws.Space.Name, terms.SpaceVersion)
+	return stored.Document == string(g.ws.SpaceFile.Text), err
 }
 
-func (r *nightRun) spaceDocument(ctx context.Context, versioned string) ([]byte, error) {
+func (g *generator) spaceDocument(ctx context.Context, versioned string) ([]byte, error) {
 	name, version, err := usage.ParseVersioned(versioned)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := r.ws.Client.ShowSpace(ctx, name, version)
+	stored, err := g.ws.Client.ShowSpace(ctx, name, version)
 	return []byte(stored.Document), err
 }
 
-// putSpace stores the document of any space as the next version of the loop's.
-func (r *nightRun) putSpace(ctx context.Context, document []byte) (api.Put, error) {
-	renamed, err := spec.ExtendSpace(document, r.name, loopDescription+r.ws.BaseCampaign.Name, nil /* factors */)
-	if err != nil {
-		return api.Put{}, err
+func (g *generator) StoreSpace(ctx context.Context, document []byte) (version int, err error) {
+	isProjects := document == nil
+	if isProjects {
+		document = g.ws.SpaceFile.Text
 	}
-	return r.ws.Client.PutSpace(ctx, renamed)
+
+	var put api.Put
+	renamed, err := spec.ExtendSpace(document, g.name, loopDescription+g.ws.BaseCampaign.Name, nil /* factors */)
+	if err == nil {
+		put, err = g.ws.Client.PutSpace(ctx, renamed)
+	}
+	if err != nil && isProjects {
+		err = specfile.WithPath(g.ws.Path(g.ws.SpaceFile.Name), err)
+	}
+	return put.Version, err
 }
 
-// storePlainSpace stores the project's space as the loop's, unless it and the key camera are unchanged.
-func (r *nightRun) storePlainSpace(ctx context.Context) error {
-	digest := project.DigestOfValues(r.ws.Space, r.ws.Camera.Enabled, r.ws.Camera.Values)
-	if digest == r.terms.Space {
-		return nil
-	}
-
-	put, err := r.putSpace(ctx, r.ws.SpaceFile.Text)
-	if err != nil {
-		return specfile.WithPath(r.ws.Path(r.ws.SpaceFile.Name), err)
-	}
-	r.terms.Space = digest
-	r.terms.PlainVersion = put.Version
-	r.terms.NeedsCamera = r.ws.Camera.Enabled && !space.HasCamera(&r.ws.Space)
-	return nil
+func (g *generator) HasLeftRanges(ctx context.Context, c *api.Campaign) (bool, error) {
+	round, err := g.ws.Client.Round(ctx, c.Name, c.Round, 0)
+	hasAdvice := func(p api.FollowedPhotographs) bool { return p.Advice != "" }
+	return round.Decision != nil && slices.ContainsFunc(round.Decision.Photographs, hasAdvice), err
 }
 
-// updateCamera fits the camera if the space lacks it, or if the last round has found the photographs outside its ranges.
-func (r *nightRun) updateCamera(ctx context.Context, photographs string, last *api.Campaign) error {
-	if last.Round > 0 && r.ws.Camera.Enabled {
-		round, err := r.ws.Client.Round(ctx, last.Name, last.Round, 0)
-		if err != nil {
-			return err
-		}
-		hasLeftRanges := func(p api.FollowedPhotographs) bool { return p.Advice != "" }
-		r.terms.NeedsCamera = r.terms.NeedsCamera ||
-			(round.Decision != nil && slices.ContainsFunc(round.Decision.Photographs, hasLeftRanges))
-	}
-	if !r.terms.NeedsCamera || photographs == "" {
-		return nil
+func (g *generator) FitCamera(ctx context.Context, night *api.Night, spaceVersion int) (bool, error) {
+	if g.reference == "" {
+		return false, nil
 	}
 
-	campaign := r.ws.BaseCampaign
-	campaign.Seed += uint64(r.night.Number)
-	id := project.DigestOfValues(r.night.Day, r.terms.Space, r.ws.Campaigns.PinnedGenerator)[:6]
-	if _, err := r.data.FitCamera(ctx, campaign, r.terms.PlainVersion, photographs, id); err != nil {
-		if _, isInvalid := invalid.As(err); !isInvalid || ctx.Err() != nil {
-			return err
-		}
-		r.ws.Warnf("The camera could not be fitted, and the next night tries again: %v.", err)
-		return nil
+	campaign := g.ws.BaseCampaign
+	campaign.Seed += uint64(night.Number)
+	id := project.DigestOfValues(night.Day, g.space, g.ws.Campaigns.PinnedGenerator)[:6]
+	_, err := g.data.FitCamera(ctx, campaign, spaceVersion, g.reference, id)
+	if _, isInvalid := invalid.As(err); isInvalid && ctx.Err() == nil {
+		g.ws.Warnf("The camera could not be fitted, and the next night tries again: %v.", err)
+		return false, nil
 	}
-
-	r.terms.NeedsCamera = false
-	if r.night.Photographs != nil {
-		r.night.Photographs.FitsCamera = true
-	}
-	return nil
+	return err == nil, err
 }

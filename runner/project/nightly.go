@@ -11,6 +11,9 @@ import (
 	"hone/program/placeholder"
 )
 
+// FirstNightRounds is the number of rounds on a campaign's first night. A first round learns nothing.
+const FirstNightRounds = 2
+
 // NightlyKey is the key nightly.
 type NightlyKey struct {
 	Photographs string `json:"photographs" example:"/srv/camera" doc:"The camera's folder. It may have a folder for each day."`

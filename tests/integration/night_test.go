@@ -19,6 +19,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/lists"
 	"hone/runner/night"
 	"hone/tests/long"
 )
@@ -457,5 +458,49 @@ func TestANightDoesNotPromoteAModelThatWasTrainedOnTheFixedSet(t *testing.T) {
 	night := result.Night
 	if night.State != api.NightWaiting || len(night.Figures) > 0 || !strings.Contains(night.Reason, "examples of the fixed set") {
 		t.Errorf("got %s", stdout)
+	}
+}
+
+func TestEachModelsClassNumbersAreReadWithItsOwnClasses(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera, ask: 3")
+	writeProjectFile(t, p.dir, "train.py", nightTrainer+`if is_training:
+    (results / "model").write_text(" ".join(sorted(folder.name for folder in data.glob("train/*"))))
+else:
+    rows = [f"{f},{plan.split().index('ab'[f.stat().st_size % 2])},{f.stat().st_size}\n" for f in data.glob("*")]
+    (results / "outcomes.csv").write_text("file,prediction,margin\n" + "".join(rows))
+`)
+	p.photograph("camera/"+dayOfNight(1), 30, false)
+	p.play(1, "sound", api.NightPromoted, "a b")
+	p.sortPhotographs()
+
+	// The new class sorts first, so the other two get other numbers.
+	writeProjectFile(t, p.dir, "space.yaml", "{name: s, factors: [{name: kind, levels: [a, b, Axle]}]}")
+	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(2), "--output", "json")
+
+	var result night.Result
+	noError(t, json.Unmarshal([]byte(stdout), &result))
+	p.requireFile("hone-results/production/model", "Axle a b")
+	random := lists.Filter(result.Night.Figures, func(f api.ModelFigure) bool { return f.Random })
+	if len(random) != 2 || random[0].Value != 1 || random[1].Value != 1 {
+		t.Errorf("both models have every random label right, but the figures are %+v", random)
+	}
+}
+
+func TestAFolderThatCannotGetItsModelRaisesAnAlertC51(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "keep: 2")
+	production := filepath.Join(p.dir, "hone-results/production")
+	noError(t, os.MkdirAll(production, 0o755))
+	writeProjectFile(t, p.dir, "plan", "first")
+
+	stdout, stderr := p.hone(cmdutil.ExitFailure, "night", "--date", dayOfNight(1))
+	requireOutput(t, stdout+stderr, "is not deployed: the folder hone-results/production", "move it elsewhere")
+
+	noError(t, os.Remove(production))
+	if steps := p.play(1, "first", api.NightPromoted, "first").Loop.Steps; len(steps) > 0 {
+		t.Errorf("after the repair, the steps are %+v", steps)
 	}
 }

@@ -95,6 +95,21 @@ var prohibitions = []struct {
 		reason:       "flags and output belong to the commands, which pass workspace.Options",
 	},
 	{
+		folders:      []string{"runner/experiment"},
+		dependencies: []string{"hone/runner/night"},
+		reason:       "hone run and hone night share only the workspace and the packages below it",
+	},
+	{
+		folders:      []string{"runner/night"},
+		dependencies: []string{"hone/runner/experiment"},
+		reason:       "hone run and hone night share only the workspace and the packages below it",
+	},
+	{
+		folders:      []string{"runner/night/plan", "runner/night/steps"},
+		dependencies: []string{"hone/runner/workspace", "hone/runner/night/files", "hone/server"},
+		reason:       "the simulation plays a night's steps and decisions in memory",
+	},
+	{
 		folders:      []string{"coordinator/leader", "coordinator/schedule", "coordinator/state"},
 		dependencies: []string{"github.com/hashicorp/raft"},
 		reason:       "the simulation runs these packages on its own log",

@@ -13,7 +13,7 @@ func pure(folder string) bool {
 	return !strings.HasSuffix(folder, "test") && under(folder, "loop", "gate/gatepool/audit", "tests/simulation",
 		"coordinator/budget", "coordinator/fleet", "coordinator/health", "coordinator/leader", "coordinator/schedule", "coordinator/state",
 		"media/chat", "internal/flatbuffer", "media/imagefile", "internal/invalid", "loop/keytag",
-		"internal/lists", "media/quality")
+		"internal/lists", "media/quality", "runner/night/plan", "runner/night/steps")
 }
 
 // impure are the packages that do I/O, wait or are nondeterministic. math/rand/v2 is checked by name instead.

@@ -24,8 +24,10 @@ type Standing struct {
 	Promotions []*api.Night
 	// Hold is the action that holds the model in production, or nil. A rollback does so too.
 	Hold *api.LoopEntry
-	// Deployed is the last model for which the command on_promotion has succeeded.
+	// Deployed is the model in production once the command on_promotion has succeeded for it, and otherwise "".
 	Deployed string
+	// FailedDeployment is the last attempt to deploy the model in production, if that has failed.
+	FailedDeployment *api.LoopEntry
 
 	// promotion is the entry that has put the model into production.
 	promotion *api.LoopEntry
@@ -38,8 +40,7 @@ type Standing struct {
 	// refusals counts the refused models since the last one that passed.
 	refusals int
 	// waiting is the newest decided night, if its model waits for a person.
-	waiting       *api.Night
-	isUndelivered bool
+	waiting *api.Night
 }
 
 // Replay returns the state after a loop's entries, to which it refers.
@@ -101,10 +102,10 @@ func (s *Standing) addAction(e *api.LoopEntry) {
 		s.Hold = nil
 	case api.LoopDeployed:
 		s.Deployed = e.Model
-		s.isUndelivered = false
+		s.FailedDeployment = nil
 	case api.LoopDeployFailed:
 		s.Deployed = "" // the command may have replaced a part of the earlier model
-		s.isUndelivered = true
+		s.FailedDeployment = e
 	}
 }
 
@@ -112,12 +113,15 @@ func (s *Standing) promote(night *api.Night, by *api.LoopEntry) {
 	if night != s.Production() {
 		s.Promoted = append(s.Promoted, night)
 	}
+	if s.Deployed != night.Model.Name { // a command may be killed while on_promotion replaces the earlier model
+		s.Deployed = ""
+	}
 	s.Promotions = append(s.Promotions, night)
 	s.rivals = append(s.rivals, night)
 	s.promotion = by
 	s.refusals = 0
 	s.waiting = nil
-	s.isUndelivered = false
+	s.FailedDeployment = nil
 }
 
 // IsDecided reports whether a night has decided on its model.

@@ -1,6 +1,7 @@
 package promotion
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,9 +48,9 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 	if n := s.waiting; n != nil && s.Hold == nil {
 		add("waiting", "hone model promote "+n.Day+" --reason TEXT", "Model %s waits for a person: %s.", n.Model.Name, n.Reason)
 	}
-	if s.isUndelivered {
-		add("undelivered", "hone night", "The command on_promotion has failed for model %s. The next command repeats it.",
-			s.Production().Model.Name)
+	if e := s.FailedDeployment; e != nil {
+		add("undelivered", "hone night", "Model %s is not deployed: %s. The next command tries again.", e.Model,
+			cmp.Or(e.Reason, "the command on_promotion has failed"))
 	}
 	if nights := s.nightsWithoutPhotographs(); nights >= maxNightsWithoutPhotographs {
 		add("photographs", "hone night --check", "The loop %s has had no new photographs for %d nights. Check the camera and its folder.",

@@ -9,9 +9,6 @@ import (
 	"hone/runner/project"
 )
 
-// FirstNightRounds is the number of rounds on a campaign's first night. A first round learns nothing.
-const FirstNightRounds = 2
-
 // NightDocument returns the document of a nightly loop's campaign, which each further night extends by a round.
 // likeness has the parameters of that gate, or is nil. policy is "" for the project's.
 func (d *Design) NightDocument(name, policy string, seed uint64, likeness map[string]any) ([]byte, error) {
@@ -21,8 +18,8 @@ func (d *Design) NightDocument(name, policy string, seed uint64, likeness map[st
 		{Key: "space", Value: base.Space},
 		{Key: "seed", Value: seed},
 		{Key: "samples", Value: d.Nightly.Samples},
-		{Key: "rounds", Value: FirstNightRounds},
-		{Key: "keep_rounds", Value: max(d.Nightly.Keep, FirstNightRounds)},
+		{Key: "rounds", Value: project.FirstNightRounds},
+		{Key: "keep_rounds", Value: max(d.Nightly.Keep, project.FirstNightRounds)},
 		{Key: "follow_deployment", Value: true},
 		{Key: "canaries", Value: loop.CanariesNone},
 		{Key: "advance", Value: loop.AdvancePublished},

@@ -53,6 +53,8 @@ type Intake struct {
 }
 
 type cameraState struct {
+	// Night is the day of the last night that has imported photographs.
+	Night string
 	// Newest is the day of the newest photograph so far.
 	Newest string
 	// Seen has the stamps of the files in the folders that are still read.
@@ -90,6 +92,13 @@ func firstRecentDay(newest string) string {
 	return day.AddDate(0, 0, 1-recentDays).Format(time.DateOnly)
 }
 
+// HasImported reports whether [Camera.MarkSeen] has marked photographs for a day's night.
+func (c *Camera) HasImported(day string) (bool, error) {
+	var state cameraState
+	err := new(project.Project).ReadState(c.StateFile, &state)
+	return state.Night == day, err
+}
+
 // Read finds the new photographs up to a day. A photograph's day is the date in its path, or else that of its last change.
 func (c *Camera) Read(ctx context.Context, day string) (*Intake, error) {
 	var earlier cameraState
@@ -120,6 +129,9 @@ func (c *Camera) Read(ctx context.Context, day string) (*Intake, error) {
 	}
 
 	in.choose(c, fresh)
+	if len(in.Examples) > 0 {
+		in.state.Night = day
+	}
 	if len(others) > 0 {
 		in.Notes = append(in.Notes, fmt.Sprintf("Left out %s in no format for images, such as %s. %s",
 			humanize.Count(len(others), "file"), others[0].name, importing.Conversion(others[0].name)))

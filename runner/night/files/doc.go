@@ -1,10 +1,10 @@
-// Package files has the files of a project's nightly loop. Package runner plays the nights.
+// Package files has the files of a project's nightly loop. Package night uses them.
 //
 //   - camera.go: the new photographs in the camera's folder
 //   - images.go: copies of imported photographs, and of the answers to label requests
 //   - margin.go: the photographs of which a model is least sure
 //   - sorting.go: the folder in which people label by moving files
-//   - models.go: the promoted models, and the link to that in production
+//   - models.go: the promoted models, their classes, and the link to that in production
 //
 // # Failures
 //

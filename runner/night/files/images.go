@@ -17,6 +17,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/imagefile"
+	"hone/runner/night/plan"
 	"hone/runner/project"
 	"hone/spec/usage"
 )
@@ -47,8 +48,9 @@ func Rows(ctx context.Context, client *api.Client, dataset string) (rows []api.R
 
 // Image is a photograph's copy.
 type Image struct {
-	// File is its name in the folder, and Example its name in the dataset.
-	File, Example string
+	plan.Photograph `json:"-"`
+	// File is its name in the folder.
+	File string
 	// Answer is its label, if it is of a dataset of answers.
 	Answer api.Label
 }
@@ -58,10 +60,10 @@ type Images struct{ Dir string }
 
 func (m Images) indexFile() string { return m.Dir + ".json" }
 
-// Update makes the folder hold the images of some samples, each once. It downloads only those that it lacks. prefix
-// begins the name of a sample's file.
+// Update makes the folder hold some photographs, each once. It downloads only those that it lacks. A file's name has
+// the photograph's day, the infix and the digest, for the people who read it.
 func (m Images) Update(
-	ctx context.Context, client *api.Client, rows []api.Row, prefix func(*api.Row) string,
+	ctx context.Context, client *api.Client, photographs []plan.Photograph, infix string,
 ) ([]Image, error) {
 	known := map[string]Image{}
 	_ = new(project.Project).ReadState(m.indexFile(), &known) // a damaged index costs only a download
@@ -72,17 +74,17 @@ func (m Images) Update(
 	images := map[string]Image{} // by the name of the file, without its extension
 	var missing []string
 	var digests []loop.Digest
-	for _, row := range rows {
-		stem := fmt.Sprintf("%s%.8x", prefix(&row), row.Digest[:])
+	for _, photograph := range photographs {
+		stem := fmt.Sprintf("%s_%s%.8x", photograph.Day, infix, photograph.Digest[:])
 		if _, isRepeated := images[stem]; isRepeated {
 			continue
 		}
 		image, isKnown := known[stem]
-		image.Example = row.Example
+		image.Photograph = photograph
 		images[stem] = image
 		if !isKnown || !project.Exists(filepath.Join(m.Dir, image.File)) {
 			missing = append(missing, stem)
-			digests = append(digests, row.Digest)
+			digests = append(digests, photograph.Digest)
 		}
 	}
 
@@ -93,7 +95,7 @@ func (m Images) Update(
 			}
 			stem := missing[0] // the samples arrive in the order of their digests
 			missing = missing[1:]
-			images[stem], err = m.write(stem, images[stem].Example, &sample)
+			images[stem], err = m.write(stem, images[stem].Photograph, &sample)
 			if err != nil {
 				return nil, err
 			}
@@ -104,13 +106,13 @@ func (m Images) Update(
 	return all, errors.Join(m.removeOthers(all), project.WriteState(m.indexFile(), images))
 }
 
-func (m Images) write(stem, example string, sample *api.Sample) (Image, error) {
+func (m Images) write(stem string, photograph plan.Photograph, sample *api.Sample) (Image, error) {
 	picture, found := lists.First(sample.Members, func(m loop.Member) bool { return imagefile.HasExtension(m.Ext) })
 	if !found {
-		return Image{}, fmt.Errorf("the example %q has no image", example)
+		return Image{}, fmt.Errorf("the example %q has no image", photograph.Example)
 	}
 
-	image := Image{File: stem + filepath.Ext("."+picture.Ext), Example: example}
+	image := Image{Photograph: photograph, File: stem + filepath.Ext("."+picture.Ext)}
 	if stored := sample.Member("answer.json"); stored != nil {
 		if err := json.Unmarshal(stored, &image.Answer); err != nil {
 			return image, err

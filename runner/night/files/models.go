@@ -17,6 +17,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/runner/project"
 	"hone/verdicts/promotion"
 )
 
@@ -30,6 +31,7 @@ const (
 const (
 	logsDir     = "logs"
 	promotedDir = "promoted"
+	classesDir  = "classes"
 )
 
 // Results is a loop's folder in hone-results. It has {results} and the log of each recent night, and a copy of each
@@ -50,6 +52,22 @@ func (r Results) copyDir(day string) string { return filepath.Join(r.Dir, promot
 // Promoted returns the path of the copy of a night's model.
 func (r Results) Promoted(n *api.Night) string {
 	return filepath.Join(r.copyDir(n.Day), filepath.Base(n.Model.Path))
+}
+
+func (r Results) classesFile(day string) string { return filepath.Join(r.Dir, classesDir, day+".json") }
+
+// SaveClasses keeps the classes of a night's model, by the numbers that the model uses.
+func (r Results) SaveClasses(day string, classes map[int]string) error {
+	if err := os.MkdirAll(filepath.Join(r.Dir, classesDir), 0o755); err != nil {
+		return err
+	}
+	return project.WriteState(r.classesFile(day), classes)
+}
+
+// Classes returns the classes of a night's model, or nil if they were not saved.
+func (r Results) Classes(day string) (classes map[int]string, err error) {
+	err = new(project.Project).ReadState(r.classesFile(day), &classes)
+	return classes, err
 }
 
 // FindModel returns the file or folder that a pattern names in a night's {results}.
@@ -196,8 +214,8 @@ func (r Results) Publish(n *api.Night) error {
 	return renameio.Symlink(target, link)
 }
 
-// nightFile matches the names of a night's folders, and of its log.
-var nightFile = regexp.MustCompile(`^(?:earlier-\d+-)?(\d{4}-\d\d-\d\d)(?:\.log|\.partial)?$`)
+// nightFile matches the names of a night's folders, its log and its classes.
+var nightFile = regexp.MustCompile(`^(?:earlier-\d+-)?(\d{4}-\d\d-\d\d)(?:\.log|\.json|\.partial)?$`)
 
 // Prune deletes the files of the loop's older nights, and its older models, except the lasting ones.
 func (r Results) Prune(s *promotion.Standing) (err error) {
@@ -214,11 +232,13 @@ func (r Results) Prune(s *promotion.Standing) (err error) {
 	}
 
 	isOfLoop := daysOf(s.Nights)
-	isRecent := daysOf(lastOf(s.Nights, keptNights))
+	recent := lastOf(s.Nights, keptNights)
+	withCopies := slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels), lasting)
 	isKeptIn := map[string]map[string]bool{
-		r.Dir:                             isRecent,
-		filepath.Join(r.Dir, logsDir):     isRecent,
-		filepath.Join(r.Dir, promotedDir): daysOf(slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels), lasting)),
+		r.Dir:                             daysOf(recent),
+		filepath.Join(r.Dir, logsDir):     daysOf(recent),
+		filepath.Join(r.Dir, promotedDir): daysOf(withCopies),
+		filepath.Join(r.Dir, classesDir):  daysOf(slices.Concat(recent, withCopies)),
 	}
 
 	for dir, isKept := range isKeptIn {

@@ -59,6 +59,11 @@ func TestANightTakesEachWholePhotographOnce(t *testing.T) {
 
 	writeFiles(t, camera.Dir, map[string]string{"2025-03-02/half.png": whole, "latest.png": whole})
 	take("2025-03-03", "clip.mp4", "2025-03-02/half.png")
+	for day, want := range map[string]bool{"2025-03-02": false, "2025-03-03": true, "2025-03-04": false} {
+		if got, err := camera.HasImported(day); got != want || err != nil {
+			t.Errorf("the night of %s has imported: %v, %v", day, got, err)
+		}
+	}
 	today := time.Now().Format(time.DateOnly)
 	take(today, "", "latest.png")
 	take(today, "")
@@ -122,6 +127,9 @@ func TestProductionHasOnlyAWholeRecordedModelC51(t *testing.T) {
 		}
 		night := &api.Night{Day: day, Number: number, State: api.NightPromoted, Model: &api.NightModel{Path: path, SHA256: digest}}
 		entries = append(entries, api.LoopEntry{Night: night})
+		if err := results.SaveClasses(day, map[int]string{0: day}); err != nil {
+			t.Fatal(err)
+		}
 		return night
 	}
 	requireProduction := func(day string) {
@@ -145,6 +153,12 @@ func TestProductionHasOnlyAWholeRecordedModelC51(t *testing.T) {
 	requireProduction("2025-03-09")
 	if _, err := os.Stat(filepath.Join(results.Dir, "2020-01-01/notes")); err != nil {
 		t.Error(err)
+	}
+
+	for day, want := range map[string]string{"2025-03-02": "", "2025-03-03": "2025-03-03"} {
+		if classes, err := results.Classes(day); classes[0] != want || err != nil {
+			t.Errorf("the model of %s has the classes %v (%v), but they must last as long as its copy", day, classes, err)
+		}
 	}
 
 	changed := train(10)

@@ -8,6 +8,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/internal/wait"
+	"hone/runner/night/plan"
 	"hone/runner/workspace"
 	"hone/verdicts/promotion"
 )
@@ -17,12 +18,12 @@ const alertPatience = 15 * time.Second
 
 // summarise describes the loop once the server's alerts agree with the history. A project's own server stops with the
 // command, so it must raise and announce them before.
-func (r *loopRun) summarise(ctx context.Context) (*api.LoopSummary, error) {
-	wanted := lists.Map(r.standing.Problems(r.name), func(p promotion.Problem) string { return p.Summary })
+func summarise(ctx context.Context, ws *workspace.Workspace, h *plan.History) (*api.LoopSummary, error) {
+	wanted := lists.Map(h.Standing.Problems(h.Name), func(p promotion.Problem) string { return p.Summary })
 	isSettled := func() bool {
-		alerts, err := r.ws.Client.Alerts(ctx, api.AlertOptions{})
+		alerts, err := ws.Client.Alerts(ctx, api.AlertOptions{})
 		own := lists.Filter(alerts.Alerts, func(a api.Alert) bool {
-			return a.Space == r.name && (a.Rule == api.RuleNight || (a.Rule == api.RuleOverdue && r.hasJustFinished()))
+			return a.Space == h.Name && (a.Rule == api.RuleNight || (a.Rule == api.RuleOverdue && hasJustFinished(h)))
 		})
 		isMissing := func(summary string) bool {
 			return !slices.ContainsFunc(own, func(a api.Alert) bool { return a.Summary == summary })
@@ -36,13 +37,13 @@ func (r *loopRun) summarise(ctx context.Context) (*api.LoopSummary, error) {
 		}
 	}
 	await(isSettled)
-	if r.ws.IsEmbedded() && r.hasWebhooks(ctx) {
+	if ws.IsEmbedded() && hasWebhooks(ctx, ws.Client) {
 		wait.Sleep(ctx, webhookDelay)
-		await(func() bool { return !r.hasPendingWebhooks(ctx) })
+		await(func() bool { return !hasPendingWebhooks(ctx, ws.Client) })
 	}
 
-	all, err := r.ws.Client.Loops(ctx)
-	summary, _ := lists.First(all, func(s api.LoopSummary) bool { return s.Name == r.name })
+	all, err := ws.Client.Loops(ctx)
+	summary, _ := lists.First(all, func(s api.LoopSummary) bool { return s.Name == h.Name })
 	return &summary, err
 }
 
@@ -50,18 +51,18 @@ func (r *loopRun) summarise(ctx context.Context) (*api.LoopSummary, error) {
 const webhookDelay = 3 * time.Second
 
 // hasJustFinished reports whether this command has decided on a night. The server sets the time of the other entries.
-func (r *loopRun) hasJustFinished() bool {
-	return slices.ContainsFunc(r.entries, func(e api.LoopEntry) bool {
+func hasJustFinished(h *plan.History) bool {
+	return slices.ContainsFunc(h.Entries, func(e api.LoopEntry) bool {
 		return e.At == "" && e.Night != nil && promotion.IsDecided(e.Night)
 	})
 }
 
-func (r *loopRun) hasWebhooks(ctx context.Context) bool {
-	list, _ := r.ws.Client.Webhooks(ctx) // the next request reports any error
+func hasWebhooks(ctx context.Context, client *api.Client) bool {
+	list, _ := client.Webhooks(ctx) // the next request reports any error
 	return len(list.Webhooks) > 0
 }
 
-func (r *loopRun) hasPendingWebhooks(ctx context.Context) bool {
-	list, _ := r.ws.Client.Webhooks(ctx)
+func hasPendingWebhooks(ctx context.Context, client *api.Client) bool {
+	list, _ := client.Webhooks(ctx)
 	return slices.ContainsFunc(list.Webhooks, func(w api.Webhook) bool { return w.Pending > 0 })
 }

@@ -1,0 +1,189 @@
+package night
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"hone/api"
+	"hone/internal/filetree"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/space"
+	"hone/loop/statistics"
+	"hone/runner/night/files"
+	"hone/runner/night/plan"
+	"hone/runner/night/steps"
+	"hone/runner/project"
+	"hone/runner/training/trainer"
+	"hone/runner/workspace"
+	"hone/verdicts"
+)
+
+// evaluator implements [steps.Evaluator].
+type evaluator struct {
+	*session
+	fixed *fixedSet
+}
+
+// predict applies a night's model to a folder of images, and returns the path of the predictions. It uses the copy that
+// production would get, beside which the training's other files are missing.
+func predict(ctx context.Context, s *session, night *api.Night, images string) (predictions string, err error) {
+	if err := s.results.Keep(night); err != nil {
+		return "", err
+	}
+	model := s.results.Promoted(night)
+	absolute := func(path string) string {
+		path, _ = filepath.Abs(path) // the working directory is the project's
+		return path
+	}
+
+	results := absolute(filepath.Join(s.stateDir, "predictions"))
+	stamps := s.ws.Sources.BeforeJob()
+	defer s.ws.Sources.AfterJob(stamps)
+	return s.ws.Trainer.RunPredict(ctx, absolute(model), absolute(images), results)
+}
+
+func (e *evaluator) Edition(ctx context.Context, number int) string {
+	return e.ws.Trainer.ProjectSet(ctx, e.fixed.name, number).EvalSet
+}
+
+func (e *evaluator) OnFixedSet(ctx context.Context, model steps.Model, edition int) (examples int64, _ error) {
+	on := e.ws.Trainer.ProjectSet(ctx, e.fixed.name, edition)
+	dir := filepath.Join(e.stateDir, "fixed-set")
+	defer filetree.RemoveAll(dir) //nolint:errcheck // the next call removes what is left
+	images, err := files.LinkTests(e.fixed.examples, on.GroundTruth, dir)
+	if err != nil {
+		return 0, err
+	}
+	on.Has = images.Has
+	on.Original = images.Original
+
+	examples, err = e.evaluate(ctx, model, images.Path, *on)
+	if err != nil && ctx.Err() == nil && model.Night.Day == e.day {
+		err = fmt.Errorf("%w\nThe command predict got only %s. If the model needs further files, name their folder "+
+			"under nightly: model. To train again, delete %s", err, e.ws.Nightly.Model, e.ws.Path(e.results.OfNight(e.day)))
+	}
+	return examples, err
+}
+
+func (e *evaluator) OnLabels(
+	ctx context.Context, models []steps.Model, evalSet string, labels []plan.Photograph,
+) (examples int64, _ error) {
+	answers, err := writeAnswers(ctx, e.session, "hone-random", labels)
+	if err != nil || answers.set == nil {
+		return 0, err
+	}
+
+	// East of Greenwich, a night's day may not have begun in UTC, and the server rejects a date in the future.
+	today := time.Now().UTC().Format(time.DateOnly)
+	days := map[string]string{} // by the stem of the file, which is all that a table of predictions must keep
+	for _, image := range answers.images {
+		days[files.StemOf(image.File)] = min(image.Day, today)
+	}
+	dayOf := func(example string) string { return days[files.StemOf(example)] }
+
+	on := trainer.Labelled{GroundTruth: answers.set.Dir, EvalSet: evalSet, DayOf: dayOf}
+	on.Has = func(example string) bool { return dayOf(example) != "" }
+	for _, model := range models {
+		if _, err := e.evaluate(ctx, model, answers.imageDir, on); err != nil {
+			return 0, err
+		}
+	}
+	return int64(len(answers.set.Examples)), nil
+}
+
+// evaluate applies a model to a folder of images, and posts its results. It also accepts a classifier's table that has
+// only a score for each class.
+func (e *evaluator) evaluate(ctx context.Context, model steps.Model, images string, on trainer.Labelled) (int64, error) {
+	table, err := predict(ctx, e.session, model.Night, images)
+	if err != nil {
+		return 0, err
+	}
+
+	name := model.Night.Model.Name
+	on.Classes = model.Classes
+	examples, failure := e.ws.Trainer.PostPredictions(ctx, name, table, &on)
+	if failure == nil || e.ws.Script.Format != "imagefolder" {
+		return examples, failure
+	}
+
+	topClasses, _ := files.WriteTopClasses(table, on.Has, offeredClasses(e.ws.Project, model)) // the first error says more
+	if topClasses == "" {
+		return 0, failure
+	}
+	return e.ws.Trainer.PostPredictions(ctx, name, topClasses, &on)
+}
+
+func (e *evaluator) IsTrainedOn(ctx context.Context, night *api.Night, evalSet string) (bool, error) {
+	status, err := e.ws.Client.Status(ctx)
+	if err != nil {
+		return false, err
+	}
+	copied, err := workspace.QueryRows[string](ctx, e.ws.Client, e.name, status.Sequence, func(string) string {
+		return queries.Text("overlapping_sets", e.name, night.Day)
+	})
+	return slices.Contains(copied, humanize.Unversioned(evalSet)), err
+}
+
+// Figures matches a set without a version with any version.
+func (e *evaluator) Figures(ctx context.Context, night *api.Night, evalSet string) ([]api.ModelFigure, error) {
+	status, err := e.ws.Client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	model := api.Model{ModelLine: e.name, Version: night.Day, Sequence: status.Sequence}
+	for _, metric := range headlineMetrics(e.ws.Project) {
+		rows, err := e.ws.SetFigures(ctx, e.name, model, metric.Name)
+		if err != nil {
+			return nil, err
+		}
+		row, found := lists.First(rows, func(row workspace.SetFigure) bool {
+			return row.Value != nil && (evalSet == row.EvalSet || evalSet == humanize.Unversioned(row.EvalSet))
+		})
+		if found {
+			return []api.ModelFigure{newFigure(night.Model.Name, metric, row)}, nil
+		}
+	}
+	return nil, nil
+}
+
+// headlineMetrics returns the metrics that may give a figure, in order of preference.
+func headlineMetrics(p *project.Project) []space.Metric {
+	metrics := slices.Concat([]space.Metric{{Name: space.CriterionCorrect}}, p.ReportedMetrics())
+	if task := space.VerdictTask(&p.Space); task != nil && task.Verdict.Metric != space.CriterionCorrect {
+		criterion, _ := lists.First(metrics, func(m space.Metric) bool { return m.Name == task.Verdict.Metric })
+		if task.Verdict.Metric == loop.MetricLoss {
+			criterion = space.Metric{Name: loop.MetricLoss, Better: space.Lower}
+		}
+		if criterion.Name != "" {
+			metrics = slices.Insert(metrics, 0, criterion)
+		}
+	}
+	return metrics
+}
+
+func newFigure(model string, metric space.Metric, row workspace.SetFigure) api.ModelFigure {
+	figure := api.ModelFigure{
+		Model:    model,
+		EvalSet:  row.EvalSet,
+		Value:    *row.Value,
+		Examples: row.Examples,
+	}
+	if metric.Name != space.CriterionCorrect {
+		figure.Metric = metric.Name
+		figure.LowerIsBetter = metric.Better == space.Lower
+	} else if examples := float64(row.Examples); examples > 0 {
+		lower, upper := statistics.Wilson(figure.Value*examples, examples)
+		figure.Interval = &[2]float64{lower, upper}
+	}
+	return figure
+}
+
+func (e *evaluator) Compare(ctx context.Context, models [2]string, scope verdicts.Scope) (*verdicts.Gate, error) {
+	return verdicts.Versions(ctx, e.ws.Client, models, scope)
+}

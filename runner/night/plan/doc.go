@@ -1,0 +1,15 @@
+// Package plan has the decisions of a nightly loop. Each is a function of the loop's [History], of the project's
+// [Settings], and of facts that the caller has read tonight. The package does no I/O, and reads no clock.
+//
+//   - history.go: which night may be played, and what a repeated night keeps
+//   - photographs.go: which photographs are tonight's, and whether they have changed
+//   - samples.go: the campaign and the round of tonight's samples, and the datasets to train on
+//   - labels.go: how many labels are asked for, which come first, and which train or measure
+//   - gate.go: which models are measured and compared, and which losses count
+//   - production.go: which model a person's action puts into production, and when it is deployed
+//
+// [hone/verdicts/promotion] replays the history, and has the final rule on a model. The server's alerts and pages share
+// that package. [hone/runner/night/steps] reads the facts and acts on the decisions, and its tests simulate whole years.
+//
+// Derive a new fact from the history if you can. A counter in the [Terms] is stored half updated if a night fails.
+package plan

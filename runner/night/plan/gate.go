@@ -1,0 +1,172 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/runner/project"
+	"hone/verdicts"
+	"hone/verdicts/promotion"
+)
+
+const (
+	// RandomSet is the evaluation set of the random labels. Its version is the night's number.
+	RandomSet = "random-labels"
+	// minForTotals is the number of random labels from which a total such as mAP counts. A total has no test, and varies
+	// too much on fewer.
+	minForTotals = auditLabels
+	// maxWorseSlices bounds the slices that the record names for a comparison.
+	maxWorseSlices = 5
+)
+
+// FixedSet describes the project's set for verdicts.
+type FixedSet struct {
+	// Name is its key under outcomes.
+	Name string
+	// Digest identifies all evaluation data, and Predict the command predict.
+	Digest, Predict string
+	// IsMeasured is set if predict measures the models on the set. Otherwise the trainer reports the results.
+	IsMeasured bool
+	// Doubt says why the set's figures cannot promote a model, or is "".
+	Doubt string
+}
+
+// WithFixedSet returns the terms for tonight's evaluation data, and whether a person has replaced those data. The
+// trainer's results and those of predict are never compared, so a change between the two begins an edition too.
+func (t Terms) WithFixedSet(set *FixedSet) (_ Terms, isEdited bool) {
+	isEdited = set.Digest != t.Tests && t.TestVersion > 0
+	if set.Digest != t.Tests || set.IsMeasured != t.IsMeasured {
+		t.TestVersion++
+	}
+	t.Tests = set.Digest
+	t.IsMeasured = set.IsMeasured
+	return t, isEdited
+}
+
+// WithMeasurement returns the terms once tonight's predict has measured the model in production.
+func (t Terms) WithMeasurement(set *FixedSet, production *api.Night) Terms {
+	t.Measurement = measurementOf(set, production)
+	return t
+}
+
+func measurementOf(set *FixedSet, night *api.Night) string {
+	return project.DigestOfValues(night.Model.Name, set.Predict)
+}
+
+// NeedsMeasuring reports whether the model in production lacks a figure of tonight's predict on an edition of the fixed
+// set.
+func (h *History) NeedsMeasuring(set *FixedSet, edition string) bool {
+	production := h.Standing.Production()
+	if production == nil || !set.IsMeasured {
+		return false
+	}
+	known := h.Standing.FixedFigure(production)
+	return known == nil || known.EvalSet != edition || h.Terms.Measurement != measurementOf(set, production)
+}
+
+// Rival is an earlier model with which tonight's model is compared.
+type Rival struct {
+	Night *api.Night
+	Scope verdicts.Scope
+}
+
+// Rivals returns the model in production, on all real sets, and the best earlier model, on the fixed set. randomCount
+// is the number of random labels on which the models were measured tonight.
+func (h *History) Rivals(tonight *api.Night, set *FixedSet, randomCount int64) (rivals []Rival) {
+	production := h.Standing.Production()
+	if production == nil {
+		return nil
+	}
+
+	// The random labels change from night to night, and a night cannot evaluate its model on a person's further sets.
+	scope := verdicts.Scope{Space: h.Name}
+	scope.IsRequired = func(name string) bool { return name == humanize.Unversioned(set.Name) }
+	if randomCount < minForTotals {
+		scope.WithoutTotalsOf = RandomSet
+	}
+	rivals = append(rivals, Rival{production, scope})
+
+	if figure := promotion.FixedFigure(tonight); figure != nil {
+		scope.EvalSet = figure.EvalSet
+		if best := h.Standing.Best(figure); best != nil && best != production {
+			rivals = append(rivals, Rival{best, scope})
+		}
+	}
+	return rivals
+}
+
+// Evidence is what a night knows of its model, besides the figures.
+type Evidence struct {
+	Fixed *FixedSet
+	// IsTrainedOnFixed is set if the model's training data have examples of the fixed set.
+	IsTrainedOnFixed bool
+	// Gates has the comparison with each of the [History.Rivals]. A gate may have nothing but WhyUndecided.
+	Gates []*verdicts.Gate
+	// RandomCount is the number of random labels on which the models were measured.
+	RandomCount int64
+	// Classes is the number of classes that the model was trained on.
+	Classes int
+}
+
+// Decide sets the comparisons, the state and the reason of tonight's night.
+func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
+	for _, gate := range e.Gates {
+		tonight.Comparisons = append(tonight.Comparisons, lists.Map(gate.Sets, newComparison)...)
+	}
+
+	doubt := cmp.Or(e.Fixed.Doubt, humanize.Optional("it cannot be compared with the model in production: %s", e.whyUndecided()))
+	if e.IsTrainedOnFixed {
+		doubt = "its training data have examples of the fixed set: remove them from what the generator reads"
+	}
+	h.Standing.Decide(tonight, promotion.Conditions{Doubt: doubt, Classes: e.Classes, NeedsApproval: s.NeedsApproval})
+}
+
+// whyUndecided says why the comparison with the model in production cannot promote tonight's model, or returns "".
+func (e *Evidence) whyUndecided() string {
+	if len(e.Gates) == 0 {
+		return ""
+	}
+	gate := e.Gates[0]
+	if gate.WhyUndecided != nil {
+		return strings.TrimSuffix(gate.WhyUndecided.Error(), ".")
+	}
+
+	isOfRandomLabels := func(set verdicts.GatedSet) bool { return humanize.Unversioned(set.EvalSet) == RandomSet }
+	if e.RandomCount < minForTotals && lists.Count(gate.Sets, isOfRandomLabels) == len(gate.Sets) {
+		return "the two share only a few random labels"
+	}
+	return ""
+}
+
+func newComparison(set verdicts.GatedSet) api.NightComparison {
+	// Without a metric, the gate has the failure rates. Rounding makes the accuracy equal to that of the figures.
+	figure := func(value float64) float64 {
+		if set.Metric != "" {
+			return value
+		}
+		return math.Round((1-value)*1e12) / 1e12
+	}
+
+	c := api.NightComparison{
+		Against:      set.A,
+		EvalSet:      set.EvalSet,
+		Metric:       set.Metric,
+		Examples:     set.Everything.Examples,
+		Old:          figure(set.Everything.A),
+		New:          figure(set.Everything.B),
+		Worse:        lists.Map(lists.Head(set.Worse, maxWorseSlices), humanize.Printable),
+		PossibleLoss: set.PossibleLoss,
+	}
+	if len(set.Slices) > 0 && slices.Contains(set.Worse, set.Slices[0].Name) {
+		worst := set.Slices[0]
+		c.WorstSlice = fmt.Sprintf("%s has %s instead of %s", humanize.Printable(worst.Name),
+			promotion.Format(c.Metric, figure(worst.B)), promotion.Format(c.Metric, figure(worst.A)))
+	}
+	return c
+}

@@ -1,0 +1,33 @@
+package plan
+
+import (
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+)
+
+// Chosen returns the night whose model a person's action puts into production. It is nil for a hold and a release.
+// day names the night of an api.LoopPromote, by its day or by its model.
+func (h *History) Chosen(action, day string) (night *api.Night, err error) {
+	promoted := h.Standing.Promoted
+	switch {
+	case h.Revision == 0:
+		err = loop.NotFound("", "the loop %s has had no night on this server: run hone night", h.Name)
+	case action == api.LoopRollback && len(promoted) < 2:
+		err = loop.Conflict("", "the loop %s has no earlier promoted model", h.Name)
+	case action == api.LoopRollback:
+		night = promoted[len(promoted)-2]
+	case action == api.LoopPromote:
+		night = h.Standing.NightOf(h.ModelName(strings.TrimPrefix(day, h.Name+"@")))
+		if night == nil {
+			err = loop.NotFound("", "no night of %q has trained a model; the last night is that of %s", day, h.Standing.Last().Day)
+		}
+	}
+	return night, err
+}
+
+// NeedsOnPromotion reports whether the command on_promotion has yet to succeed for the model in production.
+func (h *History) NeedsOnPromotion(s *Settings) bool {
+	return s.HasOnPromotion && h.Standing.Deployed != h.Standing.Production().Model.Name
+}

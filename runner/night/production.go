@@ -1,0 +1,43 @@
+package night
+
+import (
+	"context"
+	"path/filepath"
+
+	"hone/api"
+	"hone/runner/night/steps"
+)
+
+// production implements [steps.Production].
+type production struct {
+	*session
+	state *localState
+}
+
+func (p *production) SaveClasses(model steps.Model) error {
+	return p.results.SaveClasses(model.Night.Day, model.Classes)
+}
+
+// Model gives a stored model without a file of classes those that the project's state has, or else tonight's.
+func (p *production) Model(night *api.Night) (steps.Model, error) {
+	classes, err := p.results.Classes(night.Day)
+	if classes == nil {
+		classes = p.state.Classes
+	}
+	if classes == nil && err == nil {
+		classes, err = p.results.Classes(p.day)
+	}
+	return steps.Model{Night: night, Classes: classes}, err
+}
+
+func (p *production) Keep(night *api.Night) error { return p.results.Keep(night) }
+
+func (p *production) Publish(night *api.Night) error { return p.results.Publish(night) }
+
+func (p *production) OnPromotion(ctx context.Context, night *api.Night) error {
+	model, err := filepath.Abs(p.results.Promoted(night))
+	if err != nil {
+		return err
+	}
+	return p.ws.Trainer.RunCommand(ctx, "on_promotion", p.ws.Nightly.OnPromotion, map[string]string{"model": model})
+}

@@ -1,0 +1,298 @@
+package steps_test
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/runner/night/plan"
+	"hone/runner/night/steps"
+	"hone/verdicts"
+	"hone/verdicts/losses"
+	"hone/verdicts/promotion"
+)
+
+// This file has the world's models. A model is a rate of errors, and writes the numbers of its own classes.
+
+const (
+	fixedSet      = "held-out"
+	fixedExamples = 90
+)
+
+// The calls that a night survives with a warning, because they concern an earlier model.
+const (
+	predictEarlier = "predict with an earlier model"
+	keepEarlier    = "keep an earlier model"
+)
+
+// models has the state of the trainer, the evaluator and the folder hone-results. Its maps are by the night's day.
+type models struct {
+	byDay map[string]model
+	// firstTrained has the first day on which a model was trained on a photograph, by the photograph's ID.
+	firstTrained map[int]string
+	// inProduction is the day of the model in the folder production, and delivered that of the last on_promotion.
+	inProduction, delivered string
+	// handicaps add to the error rate of tonight's model, by the set's name.
+	handicaps map[string]float64
+}
+
+type model struct {
+	errorRate          float64
+	classes            map[int]string
+	lacksClass         bool
+	labels             int
+	isSealed, isCopied bool
+	savedClasses       map[int]string
+	// results are by evaluation set. Only the newest set of random labels is kept.
+	results map[string][]outcome
+}
+
+type outcome struct {
+	class     string
+	isCorrect bool
+}
+
+func newModels() models { return models{byDay: map[string]model{}, firstTrained: map[int]string{}} }
+
+func (m models) clone() models {
+	m.byDay = maps.Clone(m.byDay)
+	m.firstTrained = maps.Clone(m.firstTrained)
+	return m
+}
+
+func (w *world) changeModel(day string, change func(*model)) {
+	m := w.byDay[day]
+	change(&m)
+	w.byDay[day] = m
+}
+
+func (w *world) IsSealed(_ context.Context, night *api.Night) (bool, error) {
+	return w.byDay[night.Day].isSealed, w.do("find the model", nil)
+}
+
+func (w *world) Train(_ context.Context, t *steps.Training) error {
+	day := t.Night.Day
+	classes := maps.Collect(slices.All(w.today.classes))
+	err := w.do("train", func() {
+		w.byDay[day] = model{errorRate: w.today.errorRate, classes: classes, lacksClass: w.today.lacksClass, labels: len(t.Labels)}
+		for _, p := range t.Labels {
+			if id := idOf(p.Digest); w.firstTrained[id] == "" {
+				w.firstTrained[id] = day
+			}
+		}
+	})
+	if err != nil {
+		return err
+	}
+
+	trained := &api.NightModel{TrainedOn: append([]string{t.Night.Round}, t.Datasets...), Labels: len(t.Labels)}
+	if _, err := t.OnTrained(trained, classes, 0); err != nil {
+		return err
+	}
+	return w.do("seal", func() { w.changeModel(day, func(m *model) { m.isSealed = true }) })
+}
+
+// requireOwnClasses checks that a model's class numbers would be read as the model means them.
+func (w *world) requireOwnClasses(m steps.Model) {
+	if own := w.byDay[m.Night.Day].classes; !maps.Equal(m.Classes, own) {
+		w.t.Fatalf("%s: the model of %s has the classes %v, but is read with %v", w.today.date, m.Night.Day, own, m.Classes)
+	}
+}
+
+// evaluate posts a model's results on some examples. Models mostly fail on the same hard examples.
+func (w *world) evaluate(m steps.Model, evalSet string, ids []int, classOf func(id int) string) error {
+	w.requireOwnClasses(m)
+	day := m.Night.Day
+	own := w.byDay[day]
+	call := predictEarlier
+	if day == w.today.date {
+		call = "predict"
+		own.errorRate += w.handicaps[humanize.Unversioned(evalSet)]
+	}
+
+	uniform := func(a, b int) float64 {
+		return float64(rand.NewPCG(w.seed<<32+uint64(a), uint64(b)).Uint64()>>11) / (1 << 53)
+	}
+	known := slices.Collect(maps.Values(own.classes))
+	results := lists.Map(ids, func(id int) outcome {
+		ease := uniform(0, id)
+		if uniform(m.Night.Number, -id) < 0.3 {
+			ease = uniform(m.Night.Number, id)
+		}
+		return outcome{class: classOf(id), isCorrect: ease >= own.errorRate && slices.Contains(known, classOf(id))}
+	})
+
+	return w.do(call, func() {
+		w.changeModel(day, func(m *model) {
+			earlier := m.results
+			m.results = map[string][]outcome{evalSet: results}
+			for set := range earlier {
+				if humanize.Unversioned(set) != humanize.Unversioned(evalSet) {
+					m.results[set] = earlier[set]
+				}
+			}
+		})
+	})
+}
+
+func (w *world) Edition(_ context.Context, number int) string {
+	return humanize.Versioned(fixedSet, number)
+}
+
+func (w *world) OnFixedSet(ctx context.Context, m steps.Model, edition int) (int64, error) {
+	ids := lists.Tabulate(fixedExamples, func(i int) int { return edition<<24 + i })
+	classOf := func(id int) string { return []string{"bolt", "nut", "washer"}[id%3] }
+	return fixedExamples, w.evaluate(m, w.Edition(ctx, edition), ids, classOf)
+}
+
+func (w *world) OnLabels(_ context.Context, all []steps.Model, evalSet string, labels []plan.Photograph) (int64, error) {
+	ids := lists.Map(labels, func(p plan.Photograph) int { return idOf(p.Digest) })
+	if len(ids) == 0 {
+		return 0, nil
+	}
+	for _, m := range all {
+		for _, id := range ids {
+			if since := w.firstTrained[id]; since != "" && since <= m.Night.Day {
+				w.t.Fatalf("%s: the model of %s is measured on photograph %d, on which it has trained", w.today.date, m.Night.Day, id)
+			}
+		}
+		if err := w.evaluate(m, evalSet, ids, func(id int) string { return w.classes[id] }); err != nil {
+			return 0, err
+		}
+	}
+	return int64(len(ids)), nil
+}
+
+func (w *world) IsTrainedOn(context.Context, *api.Night, string) (bool, error) {
+	return false, w.do("look for copies", nil)
+}
+
+func accuracyOf(results []outcome) float64 {
+	return float64(lists.Count(results, func(o outcome) bool { return o.isCorrect })) / float64(len(results))
+}
+
+func (w *world) metric() string {
+	if w.isDetector {
+		return "mAP"
+	}
+	return ""
+}
+
+func (w *world) Figures(_ context.Context, night *api.Night, evalSet string) (figures []api.ModelFigure, _ error) {
+	if results := w.byDay[night.Day].results[evalSet]; results != nil {
+		figure := api.ModelFigure{Model: night.Model.Name, EvalSet: evalSet, Metric: w.metric(), Value: accuracyOf(results)}
+		figures = append(figures, figure)
+	}
+	return figures, w.do("read a figure", nil)
+}
+
+// Compare has the tests of the real gate. Like that gate, it gives no reason for doubt beside a loss.
+func (w *world) Compare(_ context.Context, names [2]string, scope verdicts.Scope) (*verdicts.Gate, error) {
+	if err := w.do("compare", nil); err != nil {
+		return nil, err
+	}
+	earlier := w.byDay[strings.TrimPrefix(names[0], loopName+"@")]
+	later := w.byDay[strings.TrimPrefix(names[1], loopName+"@")]
+
+	gate := &verdicts.Gate{}
+	var cells []losses.Cell
+	var markWorse []func()
+	for _, name := range lists.SortedKeys(later.results) {
+		isLeftOut := w.isDetector && humanize.Unversioned(name) == scope.WithoutTotalsOf
+		if earlier.results[name] == nil || isLeftOut || (scope.EvalSet != "" && scope.EvalSet != name) {
+			continue
+		}
+		set := verdicts.GatedSet{Metric: w.metric()}
+		set.A = names[0]
+		set.EvalSet = name
+		index := len(gate.Sets)
+		gate.Sets = append(gate.Sets, set)
+
+		bySlice := w.cellsOf(earlier.results[name], later.results[name])
+		for _, slice := range lists.SortedKeys(bySlice) {
+			cells = append(cells, bySlice[slice])
+			markWorse = append(markWorse, func() { gate.Sets[index].Worse = append(gate.Sets[index].Worse, slice) })
+		}
+	}
+
+	isWorse := losses.Find(cells)
+	for i := range isWorse {
+		if isWorse[i] {
+			markWorse[i]()
+		}
+	}
+	hasRequired := slices.ContainsFunc(gate.Sets, func(s verdicts.GatedSet) bool {
+		return scope.IsRequired(humanize.Unversioned(s.EvalSet))
+	})
+	if !slices.Contains(isWorse, true) && (!hasRequired || (w.isDetector && later.lacksClass)) {
+		gate.WhyUndecided = invalid.Errorf("eval_set", "%s lacks outcomes that %s has", names[1], names[0])
+	}
+	return gate, nil
+}
+
+// cellsOf returns the results of two models on a whole set and on each class. A detector has only the set's total.
+func (w *world) cellsOf(earlier, later []outcome) map[string]losses.Cell {
+	if w.isDetector {
+		total := losses.Tally{Groups: 1, Rows: [2]float64{1, 1}, Cost: [2]float64{-accuracyOf(earlier), -accuracyOf(later)}}
+		cell := losses.Cell{Kind: losses.Total, IsOverall: true, Tallies: []losses.Tally{total}, Tolerance: 0.05}
+		return map[string]losses.Cell{promotion.Everything: cell}
+	}
+
+	counts := map[string]*[4]int{promotion.Everything: {}} // by the failures of the two models, as two bits
+	failures := map[bool]int{false: 1}
+	for i, o := range later {
+		if counts[o.class] == nil {
+			counts[o.class] = &[4]int{}
+		}
+		pair := failures[earlier[i].isCorrect] + 2*failures[o.isCorrect]
+		counts[promotion.Everything][pair]++
+		counts[o.class][pair]++
+	}
+
+	cells := map[string]losses.Cell{}
+	for slice, pairs := range counts {
+		cell := losses.Cell{IsOverall: slice == promotion.Everything}
+		for pair, groups := range pairs {
+			cost := [2]float64{float64(pair % 2), float64(pair / 2)}
+			cell.Tallies = append(cell.Tallies, losses.Tally{Groups: groups, Rows: [2]float64{1, 1}, Cost: cost})
+		}
+		if !cell.IsOverall {
+			slice = "label=" + slice
+		}
+		cells[slice] = cell
+	}
+	return cells
+}
+
+func (w *world) SaveClasses(m steps.Model) error {
+	return w.do("save the classes", func() { w.changeModel(m.Night.Day, func(own *model) { own.savedClasses = m.Classes }) })
+}
+
+func (w *world) Model(night *api.Night) (steps.Model, error) {
+	return steps.Model{Night: night, Classes: w.byDay[night.Day].savedClasses}, w.do("read the classes", nil)
+}
+
+func (w *world) Keep(night *api.Night) error {
+	call := keepEarlier
+	if night.Day == w.today.date {
+		call = "keep"
+	}
+	return w.do(call, func() { w.changeModel(night.Day, func(m *model) { m.isCopied = true }) })
+}
+
+func (w *world) Publish(night *api.Night) error {
+	if !w.byDay[night.Day].isCopied {
+		w.t.Fatalf("%s: the history has promoted the model of %s, which has no copy", w.today.date, night.Day)
+	}
+	return w.do("publish", func() { w.inProduction = night.Day })
+}
+
+func (w *world) OnPromotion(_ context.Context, night *api.Night) error {
+	return w.do("on_promotion", func() { w.delivered = night.Day })
+}

@@ -1,0 +1,262 @@
+package steps_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/runner/night/plan"
+	"hone/tests/long"
+	"hone/verdicts/promotion"
+)
+
+// The world checks with each call that no model is measured on a photograph that it has trained on, that a model's
+// class numbers are read with its own classes, and that the history promotes no model without a copy.
+
+// auditLabels is the number of random labels that the manual promises after a change of the photographs.
+const auditLabels = 100
+
+// playDay begins a day, takes the person's action, and plays the night without a fault.
+func (w *world) playDay(d day) {
+	w.t.Helper()
+	w.beginDayAndAct(d)
+	if !d.isSkipped {
+		w.mustPlay()
+	}
+}
+
+func (w *world) beginDayAndAct(d day) {
+	w.t.Helper()
+	w.beginDay(d)
+	if err := w.act(fault{}); err != nil && !errors.Is(err, loop.ErrConflict) && !errors.Is(err, loop.ErrNotFound) {
+		w.t.Fatalf("%s: %s: %v", d.date, d.action, err)
+	}
+}
+
+func (w *world) mustPlay() *api.Night {
+	w.t.Helper()
+	if err := w.playNight(fault{}); err != nil {
+		w.t.Fatalf("%s: %v", w.today.date, err)
+	}
+	return w.history().NightOn(w.today.date)
+}
+
+// result describes all that a finished night leaves to people and to later nights.
+func (w *world) result() string {
+	h := w.history()
+	text, err := json.MarshalIndent([]any{
+		h.Standing.Last(), h.Terms, h.Standing.Problems(loopName), w.inProduction, w.delivered,
+		w.firstUnseen, w.campaigns[h.Terms.LastCampaign().Name].Committed, len(w.open),
+	}, "", " ")
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return string(text)
+}
+
+// repeatAfter plays tonight's night with a fault, and then again. It reports false if the night has instead gone on
+// with a warning, and so may differ.
+func (w *world) repeatAfter(f fault) (call string, isRepeated bool) {
+	w.t.Helper()
+	_ = w.playNight(f)
+	call = w.faultyCall()
+	w.mustPlay()
+	return call, f.kills || (call != predictEarlier && call != keepEarlier) || call == ""
+}
+
+func TestARepeatedNightEndsAsAnUninterruptedOne(t *testing.T) {
+	long.Medium(t)
+	w := newWorld(t, 1)
+	faulty := map[string]bool{}
+	for _, d := range eventfulDays() {
+		w.beginDayAndAct(d)
+		before := w.clone()
+		w.mustPlay()
+		want := w.result()
+
+		for call := range len(w.calls) {
+			for _, f := range faultKinds {
+				f.call = call + 1
+				interrupted := before.clone()
+				name, isRepeated := interrupted.repeatAfter(f)
+				faulty[name] = true
+				if got := interrupted.result(); isRepeated && got != want {
+					t.Fatalf("%s, after the fault %+v in %q, ends with\n%s\ninstead of\n%s", d.date, f, name, got, want)
+				}
+			}
+		}
+	}
+
+	for _, call := range []string{"find the launch", "fit the camera", predictEarlier, "ask", "on_promotion"} {
+		if !faulty[call] {
+			t.Errorf("no night has made the call %q", call)
+		}
+	}
+}
+
+func TestANightThatIsNotRepeatedLosesNothingThatWasDue(t *testing.T) {
+	long.Medium(t)
+	w := newWorld(t, 1)
+	days := eventfulDays()
+	for i, d := range days[:len(days)-2] {
+		w.beginDayAndAct(d)
+		before := w.clone()
+		w.mustPlay()
+
+		for call := range len(w.calls) {
+			for _, f := range faultKinds {
+				f.call = call + 1
+				abandoned := before.clone()
+				abandoned.requireProductionOrAlert(abandoned.playNight(f))
+				abandoned.playDay(days[i+1])
+				abandoned.requireNothingDue()
+			}
+		}
+	}
+}
+
+// requireNothingDue checks, after a finished night, that it has caught up with all earlier days.
+func (w *world) requireNothingDue() {
+	w.t.Helper()
+	h := w.history()
+	night := h.Standing.Last()
+	fail := func(format string, args ...any) {
+		w.t.Helper()
+		w.t.Fatalf("%s: %s", night.Day, fmt.Sprintf(format, args...))
+	}
+
+	if unseen := len(w.classes) - w.firstUnseen; unseen > latePhotos {
+		fail("%d photographs are not imported", unseen)
+	}
+	if want := len(w.answers.Chosen); night.Model.Labels != want {
+		fail("the model has trained on %d of the %d chosen labels", night.Model.Labels, want)
+	}
+	if production := h.Standing.Production(); production != nil && !w.isDetector && w.delivered != production.Day {
+		fail("on_promotion has last got the model of %s, and production has that of %s", w.delivered, production.Day)
+	}
+	if !plan.HasPhotographs(night) {
+		return
+	}
+
+	change := h.Standing.LastChange()
+	if w.today.alert != "" && (change == nil || "since "+change.Day < w.today.alert) {
+		fail("no night has noticed the alert %s", w.today.alert)
+	}
+	if change != nil {
+		due := min(auditLabels-w.drawnSince(change.Day, night.Day), int(night.Photographs.Imported)-chosenEachTime)
+		if drawn := w.drawnSince(night.Day, "9999"); drawn < due {
+			fail("the night has asked for %d random labels, although %d are due since %s", drawn, due, change.Day)
+		}
+	}
+}
+
+// requireProductionOrAlert checks the folder production after a command. One that was killed, or has lost the server,
+// can raise no alert, and leaves the repair to the next command.
+func (w *world) requireProductionOrAlert(commandErr error) {
+	w.t.Helper()
+	standing := w.history().Standing
+	production := standing.Production()
+	if production == nil || errors.Is(commandErr, errKilled) || w.faultyCall() == "record" || w.faultyCall() == "identify" {
+		return
+	}
+
+	hasAlert := slices.ContainsFunc(standing.Problems(loopName), func(p promotion.Problem) bool { return p.Key == "undelivered" })
+	if w.inProduction != production.Day && !hasAlert {
+		w.t.Fatalf("%s: after a fault in %q, the folder has the model of %q and the history that of %s, without an alert",
+			w.today.date, w.faultyCall(), w.inProduction, production.Day)
+	}
+	if commandErr == nil && hasAlert {
+		w.t.Fatalf("%s: the alert on the deployment lasts after a command has succeeded", w.today.date)
+	}
+}
+
+// playYear plays a year in which every third command has a fault, and half of the failed nights are repeated.
+func playYear(t *testing.T, seed uint64) {
+	random := rand.New(rand.NewPCG(seed, 1))
+	anyFault := func(calls int) fault {
+		f := faultKinds[random.IntN(len(faultKinds))]
+		f.call = 1 + random.IntN(3*calls)
+		return f
+	}
+
+	w := newWorld(t, seed)
+	w.isDetector = seed%2 == 0
+	for _, d := range randomYear(seed) {
+		w.beginDay(d)
+		if revision := w.record.Revision; d.action != "" {
+			err := w.act(anyFault(4))
+			if w.record.Revision > revision { // otherwise the action was refused
+				w.requireProductionOrAlert(err)
+			}
+		}
+		for isPlayed := !d.isSkipped; isPlayed; {
+			err := w.playNight(anyFault(40))
+			w.requireProductionOrAlert(err)
+			if err == nil {
+				w.requireNothingDue()
+			}
+			isPlayed = err != nil && random.IntN(2) == 0
+		}
+	}
+
+	nights := w.history().Standing.Nights
+	for _, state := range []string{api.NightPromoted, api.NightRefused, api.NightWaiting, api.NightFailed, api.NightRunning} {
+		if lists.Count(nights, func(n *api.Night) bool { return n.State == state }) < 3 {
+			t.Errorf("hardly any night of the year is %s", state)
+		}
+	}
+}
+
+func TestAYearOfFaultsKeepsProductionAndItsLabelsC51(t *testing.T) {
+	playYear(t, 1)
+}
+
+// decideYear plays a year, and each of its nights also with a model that is worse on one set.
+func decideYear(t *testing.T, seed uint64, days int) {
+	favour := map[string]int{api.NightRefused: 0, api.NightWaiting: 1, api.NightPromoted: 2}
+	random := rand.New(rand.NewPCG(seed, 2))
+	w := newWorld(t, seed)
+	w.isDetector = seed%2 == 0
+
+	stricter := 0
+	for _, d := range randomYear(seed)[:days] {
+		w.beginDayAndAct(d)
+		worse := w.clone()
+		worse.handicaps = map[string]float64{[]string{fixedSet, plan.RandomSet}[random.IntN(2)]: random.Float64() / 2}
+
+		want := w.mustPlay()
+		got := worse.mustPlay()
+		if favour[got.State] > favour[want.State] {
+			t.Fatalf("%s: the model is %s because %s. With the further errors %v, it is %s",
+				d.date, want.State, want.Reason, worse.handicaps, got.State)
+		}
+		if got.State != want.State {
+			stricter++
+		}
+	}
+	if stricter < days/10 {
+		t.Errorf("further errors have changed only %d decisions", stricter)
+	}
+}
+
+func TestWorseResultsNeverGiveAMoreFavourableDecision(t *testing.T) {
+	decideYear(t, 1, 120)
+	decideYear(t, 2, 120)
+}
+
+func TestManyYears(t *testing.T) {
+	long.Large(t)
+	for seed := uint64(3); seed < 13; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			playYear(t, seed)
+			decideYear(t, seed, 365)
+		})
+	}
+}

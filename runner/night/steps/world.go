@@ -1,0 +1,171 @@
+package steps
+
+import (
+	"context"
+	"time"
+
+	"hone/api"
+	"hone/runner/night/plan"
+	"hone/verdicts"
+)
+
+// World is all that a night reads and changes. Every call may be repeated.
+type World struct {
+	Server     Server
+	Project    Project
+	Camera     Camera
+	Generator  Generator
+	Labels     Labels
+	Trainer    Trainer
+	Evaluator  Evaluator
+	Production Production
+
+	Now   func() time.Time
+	Warnf func(format string, args ...any)
+	// IsInterrupted reports whether a person has stopped the command.
+	IsInterrupted func() bool
+}
+
+// Server stores the loop's history.
+type Server interface {
+	ChangeLoop(ctx context.Context, name string, change api.LoopChange) (api.LoopRevision, error)
+}
+
+// Project is this copy of the user's project.
+type Project interface {
+	// Identify returns the ID of this copy, and a file that has changed since its last night, or "".
+	Identify() (runner, edit string, _ error)
+	// SetUp runs the setup command, unless it has run on the project's present files.
+	SetUp(ctx context.Context) error
+	// ReadData reads the project's own labelled data.
+	ReadData(ctx context.Context) (*plan.FixedSet, error)
+}
+
+// Camera is the folder of photographs, and their dataset on the server.
+type Camera interface {
+	// HasImported reports whether this copy of the project has imported photographs for a day's night.
+	HasImported(day string) (bool, error)
+	// Import imports the photographs that no night has seen. With isRequired, it fails if the dataset stays empty.
+	Import(ctx context.Context, day string, isRequired bool) error
+	// Latest returns the newest version of the dataset, which is zero if there is none.
+	Latest(ctx context.Context) (api.Dataset, error)
+	// Alerts returns the IDs of the open alerts on the photographs.
+	Alerts(ctx context.Context) ([]string, error)
+}
+
+// Launch is what a new loop takes from the project's experiment. It is zero without one.
+type Launch struct {
+	// Datasets are those of the experiment's chosen model.
+	Datasets []string
+	// Space is the document of that arm's space, with its camera, and Round is the arm's last dataset version. Both are
+	// empty if the project's space has changed since.
+	Space []byte
+	Round string
+}
+
+// Generator has the loop's space, its campaigns, and the worker.
+type Generator interface {
+	FindLaunch(ctx context.Context) (Launch, error)
+	// StoreSpace stores a document as the next version of the loop's space. nil stands for the project's own.
+	StoreSpace(ctx context.Context, document []byte) (version int, _ error)
+	// Start starts the worker, which the methods below need. design identifies the generator and the documents.
+	Start(ctx context.Context) (design string, stop func(), _ error)
+	// Find returns a campaign, which is zero if the server lacks it. A deleted campaign is not usable, and neither is one
+	// that may accept broken files.
+	Find(ctx context.Context, name string) (c api.Campaign, isUsable bool, _ error)
+	Close(ctx context.Context, name string) error
+	// HasLeftRanges reports whether a campaign's last round has found the photographs outside the camera's ranges.
+	HasLeftRanges(ctx context.Context, c *api.Campaign) (bool, error)
+	// FitCamera adds a camera to a version of the space. It reports false if the photographs allow no fit.
+	FitCamera(ctx context.Context, night *api.Night, spaceVersion int) (bool, error)
+	// Generate completes a round of the terms' last campaign, and returns that campaign. before is its state so far.
+	Generate(ctx context.Context, terms plan.Terms, before *api.Campaign, round int) (api.Campaign, error)
+}
+
+// Model is a night's model.
+type Model struct {
+	Night *api.Night
+	// Classes has the classes by the numbers that this model uses.
+	Classes map[int]string
+}
+
+// Answers are the labels so far.
+type Answers struct {
+	// Dataset is the version that has the rows Chosen.
+	Dataset       string
+	Chosen, Drawn []api.Row
+}
+
+// Question is a night's request for labels.
+type Question struct {
+	Tonight     Model
+	Photographs []plan.Photograph
+	// Chosen and Random are the numbers of photographs of each kind.
+	Chosen, Random int
+	// The photographs of which Chooser is least sure are chosen. Those that it takes for an Urgent class come first.
+	Chooser Model
+	Urgent  []string
+}
+
+// Labels is the queue in which people label photographs.
+type Labels interface {
+	// Collect sends the server the labels that people have given by sorting files.
+	Collect(ctx context.Context) error
+	Answers(ctx context.Context) (Answers, error)
+	// Photographs returns the distinct photographs that a night has imported.
+	Photographs(ctx context.Context, night *api.Night) ([]plan.Photograph, error)
+	// Ask adds a request to the queue, unless an earlier attempt has. It returns a stored request even with an error.
+	Ask(ctx context.Context, q *Question) (api.LabelRequest, error)
+}
+
+// Training describes the training of a night's model.
+type Training struct {
+	Night *api.Night
+	// Datasets has the samples besides those of the night's round.
+	Datasets []string
+	// Labels are from the dataset version Answers.
+	Labels  []plan.Photograph
+	Answers string
+	// Edition numbers the evaluation data.
+	Edition int
+	// OnTrained names the model, and records it before it is sealed. It returns the number of results that it has posted.
+	OnTrained func(model *api.NightModel, classes map[int]string, took time.Duration) (examples int64, _ error)
+}
+
+// Trainer runs the training command.
+type Trainer interface {
+	// IsSealed reports whether the server has all results of a night's training.
+	IsSealed(ctx context.Context, night *api.Night) (bool, error)
+	// Train does not repeat a command that has succeeded on the same data.
+	Train(ctx context.Context, t *Training) error
+}
+
+// Evaluator runs the command predict, and reads the results from the server.
+type Evaluator interface {
+	// Edition returns the evaluation set that has an edition of the fixed set.
+	Edition(ctx context.Context, number int) string
+	// OnFixedSet posts a model's results on an edition of the fixed set, and returns their number.
+	OnFixedSet(ctx context.Context, model Model, edition int) (examples int64, _ error)
+	// OnLabels posts the results of some models on labelled photographs, and returns the number of usable labels.
+	OnLabels(ctx context.Context, models []Model, evalSet string, labels []plan.Photograph) (examples int64, _ error)
+	// IsTrainedOn reports whether the training data of a night's model have examples of an evaluation set.
+	IsTrainedOn(ctx context.Context, night *api.Night, evalSet string) (bool, error)
+	// Figures returns the figure of a night's model on an evaluation set, if it has one.
+	Figures(ctx context.Context, night *api.Night, evalSet string) ([]api.ModelFigure, error)
+	// Compare applies the deployment gate to an earlier model and a new one.
+	Compare(ctx context.Context, models [2]string, scope verdicts.Scope) (*verdicts.Gate, error)
+}
+
+// Production has the copies of the models, and the folder production.
+type Production interface {
+	// SaveClasses keeps the classes of a night's model, for as long as the model is kept.
+	SaveClasses(model Model) error
+	// Model returns a night's model with its classes, which are nil if they are unknown.
+	Model(night *api.Night) (Model, error)
+	// Keep makes a durable copy of a night's model, unless there is one.
+	Keep(night *api.Night) error
+	// Publish makes the folder production have a night's model.
+	Publish(night *api.Night) error
+	// OnPromotion runs that command for a night's model.
+	OnPromotion(ctx context.Context, night *api.Night) error
+}

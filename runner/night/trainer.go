@@ -1,0 +1,174 @@
+package night
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"hone/api"
+	"hone/dataio/export"
+	"hone/dataio/labelled"
+	"hone/gate"
+	"hone/internal/humanize"
+	"hone/internal/rescue"
+	"hone/loop"
+	"hone/loop/arms"
+	"hone/loop/keytag"
+	"hone/runner/generation/request"
+	"hone/runner/night/files"
+	"hone/runner/night/steps"
+	"hone/runner/project"
+	"hone/runner/training/trainer"
+)
+
+// training implements [steps.Trainer].
+type training struct {
+	*session
+	fixed *fixedSet
+}
+
+func (t *training) IsSealed(ctx context.Context, night *api.Night) (bool, error) {
+	models, err := t.ws.Trainer.SealedModels(ctx, t.name)
+	return slices.ContainsFunc(models, func(m api.Model) bool { return m.Version == night.Day }), err
+}
+
+func (t *training) Train(ctx context.Context, order *steps.Training) error {
+	night := order.Night
+	answers, err := t.addLabels(ctx, order)
+	if err != nil {
+		return err
+	}
+	further, err := t.findDatasets(ctx, order.Datasets)
+	if err != nil {
+		return err
+	}
+	dir, err := filepath.Abs(t.results.OfNight(night.Day))
+	if err != nil {
+		return err
+	}
+
+	call := &trainer.Night{
+		Dir:        dir,
+		Number:     night.Number,
+		Version:    night.Day,
+		Dataset:    night.Round,
+		Further:    further,
+		Answers:    answers,
+		SetVersion: order.Edition,
+		HoldsOut:   t.fixed.holdsOut,
+		CopiedSets: func() []string { return t.data.Tests.CopiedSets(t.name) },
+	}
+	if t.fixed.examples != nil {
+		call.MeasuredSet = t.fixed.name
+	}
+	call.BeforeSeal = func(data *export.Folder) (int64, error) {
+		model, err := t.describeModel(call, data)
+		if err != nil {
+			return 0, err
+		}
+		return order.OnTrained(model, data.Classes, t.ws.Trainer.Elapsed())
+	}
+	t.ws.Trainer.CheckData = func(ctx context.Context, line string, _ int, folder *export.Folder) error {
+		return t.data.CheckTrainingData(ctx, line, 0 /* no rounds are read */, folder)
+	}
+
+	// A finished command is not repeated, unless the training or its data have changed.
+	job := project.Job{
+		Server:     t.ws.ServerURL,
+		Campaign:   t.name,
+		Arm:        arms.Hone,
+		Seed:       t.ws.JobSeed(0),
+		Slot:       "0",
+		FirstRound: "1",
+		History:    project.DigestOfValues(t.ws.Sources.TrainingInputs(), night.Round)[:8],
+	}
+	run := func() error { return t.ws.Trainer.RunNight(ctx, job, call) }
+	if call.IsFinished(job) { // its files would seem to be the user's, because they are older than this attempt
+		return run()
+	}
+	return t.withOutputs(dir, run)
+}
+
+// withOutputs runs commands whose files are no edits. It keeps the user's files that they move into dir (C42).
+func (t *training) withOutputs(dir string, run func() error) error {
+	keepUsersFiles := func() error {
+		message, err := rescue.Folder(dir)
+		if message != "" {
+			t.ws.WarnNow(message)
+		}
+		rescue.Unmark(dir)
+		return err
+	}
+	if err := keepUsersFiles(); err != nil { // a killed attempt has left its mark
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return err
+	}
+	if _, err := rescue.Mark(dir); err != nil {
+		return err
+	}
+
+	stamps := t.ws.Sources.BeforeJob()
+	err := run()
+	t.ws.Sources.AfterJob(stamps)
+	return errors.Join(err, keepUsersFiles())
+}
+
+// addLabels adds the labelled photographs to those that the trainer mixes in, and returns their dataset.
+func (t *training) addLabels(ctx context.Context, order *steps.Training) (datasets []string, _ error) {
+	answers, err := writeAnswers(ctx, t.session, "chosen", order.Labels)
+	if err != nil || answers.set == nil {
+		return nil, err
+	}
+	t.ws.Trainer.Labelled = labelled.Join(t.ws.Trainer.Labelled, answers.set)
+	t.ws.Script.Labels = cmp.Or(t.ws.Script.Labels, new(keytag.Defaults[project.LabelsKey]()))
+	return []string{order.Answers}, nil
+}
+
+// findDatasets returns the versions of those datasets that the server has.
+func (t *training) findDatasets(ctx context.Context, wanted []string) (datasets []string, _ error) {
+	for _, dataset := range wanted {
+		name, version, err := gate.SplitDataset(dataset)
+		if err != nil {
+			return nil, err
+		}
+		found, err := t.ws.Client.Dataset(ctx, name, version)
+		switch {
+		case err == nil:
+			datasets = append(datasets, humanize.Versioned(found.Name, found.Version))
+		case request.IsGone(err):
+			t.notef("The dataset %s was deleted, so the night trains without it.", dataset)
+		case !errors.Is(err, loop.ErrNotFound): // an edit may have ended a campaign before its first round
+			return nil, err
+		}
+	}
+	return datasets, nil
+}
+
+// describeModel describes the model that the training has left.
+func (t *training) describeModel(call *trainer.Night, data *export.Folder) (*api.NightModel, error) {
+	path, err := t.results.FindModel(t.day, t.ws.Nightly.Model)
+	if err != nil {
+		return nil, t.ws.KeyErrorf("nightly: model: %w", err)
+	}
+	digest, err := files.Digest(path)
+	if err != nil {
+		return nil, t.ws.KeyErrorf("nightly: model: %w", err)
+	}
+
+	model := &api.NightModel{Path: path, SHA256: digest}
+	model.TrainedOn = slices.Concat([]string{call.Dataset}, call.Further, call.Answers)
+	for example := range data.Examples() {
+		if example.IsReal {
+			model.Labels++
+		} else {
+			model.Samples++
+		}
+	}
+	model.Samples -= data.HeldOut
+	return model, nil
+}
