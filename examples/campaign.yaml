@@ -26,7 +26,6 @@ generator: shapes       # workers announce their generators
 # same samples. The default seed is derived from the campaign's name by SHA-256.
 seed: 20260101
 # reuse: spring                 # on a fleet, a project's campaigns with the same label share samples
-# draws: separate               # draws each numeric factor on its own, as version 0.2 did
 
 # Training samples, spread evenly over the rounds. Each round is decided from the failures of the
 # model that was trained on the earlier rounds. first_samples sets the size of the first round, and

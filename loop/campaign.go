@@ -34,8 +34,8 @@ type Campaign struct {
 	SettingsFor SettingsRules `json:"settings_for,omitempty" schema:"maxItems: 32" doc:"Other settings for some samples. An entry needs a split, a slice or both; later entries override earlier ones."`
 	Hold        Slice         `json:"hold,omitempty" read:"predicates" doc:"Factors to keep at one level in all training samples, such as light: day. Evaluation samples still follow the target."`
 	Seed        uint64        `json:"seed" limit:"18446744073709551615" schema:"minimum: 0, maximum: 18446744073709551615" doc:"Default: derived from the campaign's name by SHA-256."`
-	// Draws is empty for joint draws of numeric factors (C5), or DrawsSeparate.
-	Draws string `json:"draws,omitempty" schema:"enum: [joint, separate], default: joint" doc:"How numeric factors and assets are drawn. joint covers them more evenly, and applies if the workers support it. separate repeats the draws of version 0.2."`
+	// Draws is empty for joint draws of numeric factors (C5), or DrawsSeparate in a stored campaign.
+	Draws string `json:"draws,omitempty" schema:"enum: [joint, separate], default: joint" doc:"How numeric factors and assets are drawn. A new campaign accepts only joint. The document of a stored campaign may have separate."`
 
 	// Samples is the number of training samples over all rounds, and Rounds the number of rounds. Rounds are
 	// of equal size unless FirstSamples sets the size of the first; then they grow geometrically.
@@ -245,7 +245,7 @@ func (c *Campaign) validateScalars(s *Space) error {
 	case c.Canaries != "" && c.Canaries != CanariesNone:
 		return invalid.Errorf("canaries", "%q is not a valid canary mode", c.Canaries).WithRemedy("try or none")
 	case c.Draws != "" && c.Draws != DrawsSeparate:
-		return invalid.Errorf("draws", "%q is not a way of drawing", c.Draws).WithRemedy("joint or separate")
+		return invalid.Errorf("draws", "%q is not a way of drawing", c.Draws).WithRemedy("remove the key")
 	}
 	return nil
 }

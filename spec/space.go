@@ -32,7 +32,7 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 	choose(root, "approve", "an approval mode", &s.Approve, space.ApproveRequired)
 	choose(root, "visibility", "a visibility", &s.Visibility, "public", "private")
 	// This key has no effect. Stored documents have it, and are parsed again for a rollback or a retarget.
-	choose(root, "store_answers", "a way of storing answers", &s.StoreAnswers, space.AnswersOnce)
+	choose(root, "store_answers", "a way of storing answers", &s.StoreAnswers, "once")
 	for i, n := range root.required().boundedList("factors", space.MaxFactors) {
 		s.Factors = append(s.Factors, d.readFactor(&s, n, indexPath("factors", i)))
 		d.readGiven(&s, i, n) // shares that depend on an earlier factor

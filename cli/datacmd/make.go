@@ -141,10 +141,9 @@ Examples:
 			flags.String("quota-by", "stratify by `FACTOR`, so that the count for each level is exact"),
 			&cli.Uint64Flag{
 				Name:        "seed",
-				Usage:       "use `N` as the random seed; to repeat samples of version 0.2, add --draws separate",
+				Usage:       "use `N` as the random seed",
 				DefaultText: "derived from the name",
 			},
-			flags.OptionalString("draws", "the draws of numeric factors: `joint`, or separate as in version 0.2", "joint"),
 			flags.OptionalString("name", "`NAME` of the campaign and its dataset", "derived from the request"),
 			flags.OptionalString("block", "give `N` consecutive samples one scenario, for a command with {count}; or auto", "1"),
 			flags.OptionalInt("unit-size", "generate at most `N` samples per unit of work", "50, or more if the command starts slowly"),

@@ -148,7 +148,6 @@ func projectFlags(c *cli.Context, base *loop.Campaign) (map[string]string, error
 		"space":            base.Space,
 		"samples":          fmt.Sprint(max(base.Samples-base.SearchSamples, request.MinTilted)),
 		"quota-by":         base.QuotaBy,
-		"draws":            base.Draws,
 		"block":            request.BlockText(base.Block),
 		"gates":            string(gateList),
 		"false-rejections": fmt.Sprint(base.FalseRejections),

@@ -41,7 +41,6 @@ func (m *makeRun) newRequest(c *cli.Context, space *loop.Space) (*request.Reques
 		Settings:        loop.Settings{},
 		FalseRejections: c.Float64("false-rejections"),
 		QuotaBy:         c.String("quota-by"),
-		Draws:           c.String("draws"),
 		UnitSize:        c.Int("unit-size"),
 		Block:           c.String("block"),
 		Priority:        c.String("priority"),

@@ -123,7 +123,6 @@ func Settings(a, b *space.Space) []Change {
 	out.add("owner", a.Owner, b.Owner)
 	out.add("visibility", a.Visibility, b.Visibility)
 	out.add("approve", a.Approve, b.Approve)
-	out.add("store_answers", a.StoreAnswers, b.StoreAnswers)
 	out.add("description", a.Description, b.Description)
 	out.add("assets", assetList(a), assetList(b))
 	out.addSets("risks", risks(a), risks(b))

@@ -51,8 +51,8 @@ type Options struct {
 	FalseRejections float64
 	QuotaBy         string
 	UnitSize        int
-	// Draws and Block are as in a campaign document.
-	Draws, Block string
+	// Block is as in a campaign document.
+	Block string
 	// TiltBy is as in a campaign document. It needs a single entry of samples, whose slice becomes the key "hold".
 	TiltBy string
 	// Encoder names a pretrained model whose sample scores the caller posts, under the campaign's only model line.
@@ -74,7 +74,6 @@ type document struct {
 	Generator       string        `json:"generator"`
 	Settings        loop.Settings `json:"settings,omitempty"`
 	Seed            *uint64       `json:"seed,omitempty"`
-	Draws           string        `json:"draws,omitempty"`
 	Make            []makeEntry   `json:"make,omitempty"`
 	Gates           []any         `json:"gates,omitempty"`
 	FalseRejections float64       `json:"false_rejections,omitempty"`
@@ -143,7 +142,6 @@ func New(space *loop.Space, samples []spaces.Request, o Options) (*Request, erro
 		Generator:       o.Generator,
 		Settings:        o.Settings,
 		Seed:            o.Seed,
-		Draws:           o.Draws,
 		FalseRejections: o.FalseRejections,
 		QuotaBy:         o.QuotaBy,
 		UnitSize:        o.UnitSize,
