@@ -56,7 +56,6 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 			space:             space,
 			preaggregateRatio: v.preaggregateRatio,
 			executor:          lists.ParallelFor(v.o.Threads),
-			positions:         q.Accumulate || q.Objective != "",
 		}
 
 		read := r.readEntries
@@ -92,7 +91,6 @@ type evidenceReader struct {
 	executor          evidence.Executor
 	codes             packedCodes
 	graded            bool // some entry measures how severe a failure is, so all rows have a severity
-	positions         bool // scores come with the positions of numeric values in their bins
 	rows              evidence.EvidenceRows
 	evidence          loop.Evidence
 	first             evidenceEntry // an objective reads only the first entry

@@ -142,11 +142,11 @@ func (r *evidenceReader) factorColumnsSQL() string {
 	return levels.String()
 }
 
-// positionedFactors lists the factors whose values are read with the scores: all numeric ones if the reader is to
-// report positions, and otherwise none. A position says where a value lies within its bin.
+// positionedFactors lists the factors whose values are read with the scores: the numeric ones. A position says
+// where a value lies within its bin.
 func (r *evidenceReader) positionedFactors() []int {
 	return lists.Filter(lists.Indices(len(r.space.Factors)), func(f int) bool {
-		return r.positions && r.space.Factors[f].Kind == space.Numeric
+		return r.space.Factors[f].Kind == space.Numeric
 	})
 }
 

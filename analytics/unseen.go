@@ -42,9 +42,7 @@ func (r *evidenceReader) readUnseenFailures(ctx context.Context, entries []evide
 			continue
 		}
 
-		positioned := *r
-		positioned.positions = true
-		columns, err := positioned.scanMeasured(ctx, evidence.UnseenFailures, positioned.unseenQuery(entry))
+		columns, err := r.scanMeasured(ctx, evidence.UnseenFailures, r.unseenQuery(entry))
 		if err != nil || len(columns) > 0 {
 			r.evidence.Scores = append(r.evidence.Scores, columns...)
 			return err

@@ -398,6 +398,7 @@ type Replay struct {
 	Differences   []spaces.Difference `json:"differences,omitempty" doc:"The first differences between the two rounds"`
 	ShareDistance float64             `json:"share_distance,omitempty" doc:"The largest difference of a training component's share, as a fraction"`
 	Problem       string              `json:"problem,omitempty" doc:"Why the round could not be recomputed"`
+	EarlierRules  bool                `json:"earlier_rules,omitempty" doc:"Whether an earlier release decided the round by other rules, which explains any differences"`
 	DecidedBy     *Build              `json:"decided_by,omitempty" doc:"The build that decided the round, if recorded"`
 	ReplayedBy    Build               `json:"replayed_by"`
 }

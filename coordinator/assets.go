@@ -46,7 +46,7 @@ func (c *Coordinator) RevokeContaining(
 		reason := cmp.Or(w.Reason, "it contains a withdrawn asset")
 		command := state.Revoke{Author: w.Author, Reason: reason, Revise: true}
 		for _, sample := range samples {
-			command.Samples = append(command.Samples, state.NewRevokedSample(&sample, c.node.EncodingVersion()))
+			command.Samples = append(command.Samples, state.NewRevokedSample(&sample))
 		}
 
 		event, err := c.node.Propose(ctx, state.Command{Revoke: &command})

@@ -222,3 +222,16 @@ func (c *campaignRunner) withhold(ctx context.Context, version string, a *auditR
 	c.t.log.Warn("campaign paused", "campaign", c.name, "why", reason)
 	return nil
 }
+
+// evenlySpaced returns a filter that passes limit of total names: one each time that an accumulator overflows.
+func evenlySpaced(total, limit uint64) func(loop.Name) bool {
+	accumulator := uint64(0)
+	return func(loop.Name) bool {
+		accumulator += min(total, limit)
+		if accumulator < total {
+			return false
+		}
+		accumulator -= total
+		return true
+	}
+}

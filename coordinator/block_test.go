@@ -1,12 +1,10 @@
 package coordinator_test
 
 import (
-	"strings"
 	"testing"
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/loop"
 	"hone/tests/coordinatortest"
 )
 
@@ -47,18 +45,6 @@ func TestBlocksStayWholeAndQuotasExactAcrossAFailover(t *testing.T) {
 
 		if got := w.Show("c"); got.Committed != 500 || got.State != api.CampaignDone {
 			t.Errorf("the campaign is %s with %d samples", got.State, got.Committed)
-		}
-	})
-}
-
-func TestACampaignWithBlocksSaysThatItWaitsForAnUpgrade(t *testing.T) {
-	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		w.blockCampaign()
-
-		units := w.Next(w.join(loop.Worker{Name: "old", Kronecker: true}), 1)
-
-		if waiting := w.Show("c").Waiting; len(units) > 0 || !strings.Contains(waiting, "come in blocks") {
-			t.Errorf("the older worker is leased %v, and the campaign waits for %q", units, waiting)
 		}
 	})
 }

@@ -74,8 +74,7 @@ func (c *compaction) step(ctx context.Context) (progressed bool, err error) {
 
 	var run []loop.Added // the adjacent parts to merge
 	c.t.node.View(func(s *state.State) {
-		const versionWithCompaction = 2 // (C25)
-		if s.Version() < versionWithCompaction || s.Sequence() == c.idleSequence {
+		if s.Sequence() == c.idleSequence {
 			return
 		}
 

@@ -9,7 +9,6 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/lists"
-	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/evidence"
@@ -43,22 +42,6 @@ func (t *term) decisionInputs(
 	}
 	if err := t.addObservations(ctx, d, previous); err != nil {
 		return nil, nil, err
-	}
-
-	// Some rounds may have shapes: a numeric bin, say 0 to 10, is then drawn with a slope instead of uniformly. Shapes
-	// come from scores, so only with scores is it worth waiting to learn whether all workers can draw them.
-	mayHaveShapes := d.Budget.Accumulate || d.Query.Objective != "" || d.Query.FollowFailures
-	if mayHaveShapes {
-		scored := evidence != nil && len(evidence.Scores) > 0
-		awaitWorkers := scored && options.epoch > 0
-		d.Budget.WholeBins = t.mustDrawBinsUniformly(ctx, campaign, awaitWorkers)
-	}
-
-	if previous == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
-			d.Budget.KroneckerStart = l.FirstKroneckerStart(s, campaign.Campaign)
-			d.Budget.EvenAssets = d.Budget.EvenAssets && l.SupportsEvenAssets(s, campaign.Campaign)
-		})
 	}
 	return d, evidence, nil
 }
@@ -101,9 +84,9 @@ func (t *term) addObservations(ctx context.Context, d *leader.Decision, previous
 	return err
 }
 
-// addAttempts adds to the evidence which samples failed, so that a tilt that accumulates can avoid their scenarios.
+// addAttempts adds to the evidence which samples failed, so that the tilt can avoid their scenarios.
 func (c *Coordinator) addAttempts(d *leader.Decision, e *loop.Evidence) error {
-	if !d.Query.Accumulate || !evidence.SignalsOf(e).HasScores() {
+	if !evidence.SignalsOf(e).HasScores() {
 		return nil
 	}
 
@@ -124,19 +107,4 @@ func (c *Coordinator) addAttempts(d *leader.Decision, e *loop.Evidence) error {
 	values := lists.Tabulate(len(names), func(i int) float64 { return evidence.AttemptValue(names[i].Round, failed[i]) })
 	e.Labels = append(e.Labels, x.scoreTable(evidence.FirstAttempts, scenarios, values))
 	return nil
-}
-
-// mustDrawBinsUniformly reports whether some worker of a campaign cannot draw shapes. The answer is provisional
-// while the previous leader's workers may reconnect. awaitWorkers waits for them, so that a failover changes no round.
-func (t *term) mustDrawBinsUniformly(ctx context.Context, campaign *state.Campaign, awaitWorkers bool) bool {
-	for {
-		var wholeBins, provisional bool
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
-			wholeBins, provisional = l.WholeBins(s, campaign)
-		})
-		if !provisional || !awaitWorkers || ctx.Err() != nil {
-			return wholeBins
-		}
-		wait.Sleep(ctx, pollEvery)
-	}
 }

@@ -93,7 +93,7 @@ func (c *Coordinator) Delete(
 // failed: with the error, or with nil if an earlier deletion has already done the work.
 func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(error), _ error) {
 	t, err := c.currentTerm()
-	if err != nil || c.node.EncodingVersion() < state.UnfinishedDeletions {
+	if err != nil {
 		return func(error) {}, err
 	}
 

@@ -32,7 +32,7 @@ func (c *Coordinator) Join(
 
 	for _, g := range w.Generators {
 		var command state.Command
-		c.node.View(func(s *state.State) { command.RegisterGenerator = s.Registration(&w, g) })
+		c.node.View(func(s *state.State) { command.RegisterGenerator = s.Registration(g) })
 		if command.RegisterGenerator == nil {
 			continue
 		}
@@ -176,11 +176,6 @@ func (c *Coordinator) Leave(id string, cause error) {
 			c.log.Info("worker left", "worker", worker, "cause", cause)
 		}
 	})
-}
-
-// Unfinished records that a worker is stopping in the middle of a unit, which it returns through Fail.
-func (c *Coordinator) Unfinished(session string, unit loop.Unit) {
-	c.ifLeading(func(l *leader.Leader, s *state.State, now time.Time) { l.Unfinished(s, session, unit, now) })
 }
 
 // Used records the usage of a unit that a worker returns through Fail.

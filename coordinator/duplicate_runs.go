@@ -20,8 +20,7 @@ type Runs interface {
 	OpenRun(ctx context.Context, key string) (*os.File, error)
 }
 
-// runIndex returns a campaign's index of duplicates. It is in the lake, or in memory while the cluster's encoding
-// version has no such index.
+// runIndex returns a campaign's index of duplicates. It is in the lake, or in memory if the lake cannot store it.
 func (t *term) runIndex(ctx context.Context, campaign string, memory *leader.MemoryRuns) *leader.RunIndex {
 	index := &leader.RunIndex{Campaign: campaign, Store: memory}
 	index.Withdrawn = func(name loop.Name) (withdrawn bool) {
@@ -29,9 +28,8 @@ func (t *term) runIndex(ctx context.Context, campaign string, memory *leader.Mem
 		return withdrawn
 	}
 
-	if runs, ok := t.options.Parts.(Runs); ok && t.node.EncodingVersion() >= state.StoredIndex {
+	if runs, ok := t.options.Parts.(Runs); ok {
 		index.Store = &lakeRuns{t: t, ctx: ctx, campaign: campaign, lake: runs}
-		*memory = leader.MemoryRuns{}
 	}
 	return index
 }

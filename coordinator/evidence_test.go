@@ -45,7 +45,7 @@ learn_from:
 
 		q := w.View.Asked[2]
 		low := loop.Slice{{Factor: 0, Level: 0}}
-		want := loop.EvidenceQuery{Space: "lab", SpaceVersion: 1, AtLeast: q.AtLeast, Campaign: "c", FirstRound: 2, LastRound: 3, Timed: true, Scores: true, Accumulate: true,
+		want := loop.EvidenceQuery{Space: "lab", SpaceVersion: 1, AtLeast: q.AtLeast, Campaign: "c", FirstRound: 2, LastRound: 3, Timed: true, Scores: true,
 			Learn: []loop.LearnFrom{{ModelLine: "net", Task: "detect"}, {ModelLine: "net", Task: "detect", Metric: "loss", Importance: 2}},
 			Models: []loop.EvidenceModel{
 				{ModelLine: "net", Version: "v3", Task: "detect"}, {ModelLine: "net", Version: "v2", Task: "detect", Age: 1},

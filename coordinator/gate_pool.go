@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -37,10 +36,6 @@ func (c *Coordinator) AdmitGateMachine() (context.Context, error) {
 	t, err := c.currentTerm()
 	if err != nil {
 		return nil, err
-	}
-	if c.node.EncodingVersion() < state.GatePool {
-		return nil, fmt.Errorf("gate machines need encoding version %d: upgrade all nodes of the cluster: %w",
-			state.GatePool, loop.ErrUnavailable)
 	}
 	return t.ctx, nil
 }
@@ -168,7 +163,7 @@ func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 			return err
 		}
 
-		revoke := leader.WithdrawPassed(h, rows, t.node.EncodingVersion())
+		revoke := leader.WithdrawPassed(h, rows)
 		event, err := t.node.Propose(ctx, state.Command{Revoke: revoke})
 		if errors.Is(err, replica.ErrStale) { // parts were merged, or a user withdrew some
 			continue

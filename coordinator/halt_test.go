@@ -134,8 +134,7 @@ func (w *world) join(worker loop.Worker) string {
 }
 
 // A campaign that sets what its generator does not have is refused before anything is made;
-// where the campaign was there first, it waits for a worker that has it, and others, such as those
-// of an older build, are leased nothing of it.
+// where the campaign was there first, it waits for a worker that has it, and others are leased nothing of it.
 func TestUnsupportedSettings(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsettings: {fidelity: final}\n" + twoHundred)

@@ -20,15 +20,12 @@ import (
 
 // A tilt shifts a campaign's mixture towards the scenarios whose samples score well. With tilt_by: likeness, the score
 // is how much a sample resembles real images, which no gate has stored. This file inspects a bounded number of
-// committed samples before each decision, and adds their scores to the evidence. A tilt that accumulates builds on the
-// previous round's; it also gets a summary of the samples' labels, so that it does not shift their distribution.
+// committed samples before each decision, and adds their scores to the evidence. The tilt also gets a summary of the
+// samples' labels, so that it does not shift their distribution.
 
 // Bounds on the samples that one decision reads.
 const (
-	// maxCompared applies to a tilt that does not accumulate, which compares all rounds with the real images.
-	maxCompared = 3000
-	// A tilt that accumulates compares only recent samples, so that it stops moving once those resemble the real
-	// images.
+	// Only recent samples are compared, so that the tilt stops moving once those resemble the real images.
 	maxRecent    = 1500
 	recentRounds = 3
 	// Objects are compared in the last round, and in earlier recent ones only to reach minForObjects samples.
@@ -56,17 +53,13 @@ type inspection struct {
 
 // inspectSamples adds the evidence that comes from the samples' bytes: their likeness to real images, and their labels.
 // It is stored with the round's other evidence, so a replay reads no sample (I4).
-//
-//	tilt by        does not accumulate  accumulates
-//	likeness       likeness             objectsAndViews or followPhotographs, and labels
-//	stored scores  nothing              labels
 func (c *Coordinator) inspectSamples(ctx context.Context, d *leader.Decision, e *loop.Evidence) error {
 	q := &d.Query
 	needsLikeness := q.TiltBy == loop.LikenessGate
 	// Labels constrain a tilt, so they are needed only if there are scores to tilt by: the likeness, or stored scores.
 	hasTiltScores := evidence.SignalsOf(e).HasScores()
 	canRead := q.LastRound > 0 && c.options.Inspector != nil
-	needsLabels := canRead && q.Accumulate && (needsLikeness || hasTiltScores)
+	needsLabels := canRead && (needsLikeness || hasTiltScores)
 	if !needsLikeness && !needsLabels {
 		return nil
 	}
@@ -77,13 +70,10 @@ func (c *Coordinator) inspectSamples(ctx context.Context, d *leader.Decision, e 
 
 	if needsLikeness {
 		var scores []evidence.SampleScores
-		switch {
-		case len(d.Photographs) > 0:
+		if len(d.Photographs) > 0 {
 			scores, err = x.followPhotographs(ctx, d)
-		case q.Accumulate:
+		} else {
 			scores, err = x.objectsAndViews(ctx)
-		default:
-			scores, err = x.likeness(ctx)
 		}
 		if err != nil {
 			return err
@@ -116,24 +106,6 @@ func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) 
 		return nil, errors.New("this server cannot compare the samples with real images")
 	}
 	return x, nil
-}
-
-// likeness gives each of up to maxCompared samples of all rounds one score of its likeness to the real images.
-func (x *inspection) likeness(ctx context.Context) ([]evidence.SampleScores, error) {
-	samples, err := x.choose(ctx, x.firstRound, x.query.LastRound, maxCompared)
-	if err != nil {
-		return nil, err
-	}
-	values, err := x.c.options.Inspector.Likeness(ctx, x.space, x.gating, samples.set)
-	if err != nil {
-		return nil, err
-	}
-
-	scenarios, err := x.scenarios(samples.names)
-	if err != nil {
-		return nil, err
-	}
-	return []evidence.SampleScores{x.scoreTable(x.query.TiltBy, scenarios, values)}, nil
 }
 
 // objectsAndViews scores the objects of recent samples, if the campaign has labelled photographs. It compares whole
@@ -293,15 +265,12 @@ func (x *inspection) choose(ctx context.Context, first, last int, limit uint64) 
 		AtLeast:    x.query.AtLeast,
 	}
 
+	// Scenarios follow a low-discrepancy sequence, of which every second point may cover only half of a factor's range.
+	// So choose by a hash, with probability limit/total.
 	total := x.count(first, last)
-	take := evenlySpaced(total, limit)
-	if x.query.Accumulate {
-		// Scenarios follow a low-discrepancy sequence, of which every second point may cover only half of a factor's
-		// range. So choose by a hash instead, with probability limit/total.
-		take = func(name loop.Name) bool {
-			hash := sample.HashInts("hone/inspect/1", uint64(name.Round), uint64(name.Component), name.Index)
-			return hash%max(1, total) < limit
-		}
+	take := func(name loop.Name) bool {
+		hash := sample.HashInts("hone/inspect/1", uint64(name.Round), uint64(name.Component), name.Index)
+		return hash%max(1, total) < limit
 	}
 
 	var samples []description.Sample
@@ -330,19 +299,6 @@ func (x *inspection) storedSample(ctx context.Context, digest loop.Digest, at lo
 	}}
 }
 
-// evenlySpaced returns a filter that passes limit of total names: one each time that an accumulator overflows.
-func evenlySpaced(total, limit uint64) func(loop.Name) bool {
-	accumulator := uint64(0)
-	return func(loop.Name) bool {
-		accumulator += min(total, limit)
-		if accumulator < total {
-			return false
-		}
-		accumulator -= total
-		return true
-	}
-}
-
 // scenarios derives the scenarios of samples from their names.
 func (x *inspection) scenarios(names []loop.Name) ([]loop.Scenario, error) {
 	scenarios, err := x.c.drawScenarios(x.query.Campaign, x.space.Version, names)
@@ -353,12 +309,13 @@ func (x *inspection) scenarios(names []loop.Name) ([]loop.Scenario, error) {
 }
 
 // scoreTable joins scenarios with their values, and leaves out those whose value is NaN.
-// The result has a column per factor: each sample's level (Codes) and, for a tilt that accumulates, its position
-// within that level's numeric bin (Positions).
+// The result has a column per factor: each sample's level (Codes) and its position within
+// that level's numeric bin (Positions).
 func (x *inspection) scoreTable(measure string, scenarios []loop.Scenario, values []float64) evidence.SampleScores {
-	out := evidence.SampleScores{Model: measure, Codes: make([][]loop.Code, len(x.space.Factors))}
-	if x.query.Accumulate {
-		out.Positions = make([][]uint8, len(x.space.Factors))
+	out := evidence.SampleScores{
+		Model:     measure,
+		Codes:     make([][]loop.Code, len(x.space.Factors)),
+		Positions: make([][]uint8, len(x.space.Factors)),
 	}
 
 	for i, scenario := range scenarios {

@@ -2,12 +2,13 @@ package coordinator_test
 
 import (
 	"fmt"
-	"strings"
+	"net/http"
 	"testing"
 
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/spec"
 	"hone/tests/coordinatortest"
 )
 
@@ -21,7 +22,7 @@ func (w *world) numericCampaign() {
 	w.Settle()
 }
 
-// kroneckerStarts finishes the campaign with a current worker, and lists where each round starts in the sequence.
+// kroneckerStarts finishes the campaign, and lists where each round starts in the sequence.
 func (w *world) kroneckerStarts() string {
 	w.T.Helper()
 	ann := w.Join("ann")
@@ -48,43 +49,30 @@ func TestRoundsContinueTheKroneckerSequence(t *testing.T) {
 	})
 }
 
-// C25: the campaign keeps its way of drawing, as one of an earlier release does.
-func TestCampaignThatStartsWithAnOlderWorkerNeverUsesKronecker(t *testing.T) {
+func TestOnlyAStoredCampaignMayHaveSeparateDraws(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		w.join(loop.Worker{Name: "ann"})
-		w.numericCampaign()
+		const document = "{name: c, space: lab, policy: plain, generator: shapes, samples: 60, rounds: 3, " +
+			"learn_from: [{model_line: net}], draws: separate}"
+		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument+"  - {name: angle, range: [0, 90]}\n")
+		w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)
+
+		w.Refused(http.StatusUnprocessableEntity, "remove the key", "POST", "/v1/campaigns", document)
+
+		// An earlier release has created it.
+		var lab state.SpaceVersion
+		w.Node.View(func(s *state.State) { lab, _ = s.Space("lab", 0) })
+		campaign, err := spec.ParseCampaign([]byte(document), func(string) (*loop.Space, error) { return lab.Space, nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		create := &state.CreateCampaign{Campaign: campaign, Document: document, SpaceVersion: 1, PolicyVersion: 1}
+		if _, err := w.Node.Propose(t.Context(), state.Command{CreateCampaign: create}); err != nil {
+			t.Fatal(err)
+		}
+
+		w.Must("POST", "/v1/campaigns", document)
 		if got := w.kroneckerStarts(); got != "[0 0 0]" {
-			t.Errorf("after the worker's upgrade, the rounds start at %s", got)
+			t.Errorf("the rounds start at %s", got)
 		}
 	})
-}
-
-// C25: an older worker would make other scenarios under the same names.
-func TestKroneckerRoundsNeedWorkersThatKnowTheSequence(t *testing.T) {
-	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		w.numericCampaign()
-		if units := w.Next(w.join(loop.Worker{Name: "old"}), 1); len(units) > 0 {
-			t.Errorf("the older worker is leased %v", units)
-		}
-		if c := w.Show("c"); !strings.Contains(c.Waiting, "draws numeric factors jointly") {
-			t.Errorf("%s, waits for %q", c.State, c.Waiting)
-		}
-	})
-}
-
-// C25: a fleet that has scaled to zero may return with the release that it had.
-func TestANewLeaderExpectsWorkersLikeTheLastOne(t *testing.T) {
-	for isUpgraded, want := range map[bool]string{false: "[0 0 0]", true: "[1 21 41]"} {
-		inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-			w.join(loop.Worker{Name: "ann"})
-			w.join(loop.Worker{Name: "ann", Kronecker: isUpgraded})
-			w.Restart()
-
-			w.numericCampaign()
-
-			if got := w.kroneckerStarts(); got != want {
-				t.Errorf("the rounds start at %s, want %s", got, want)
-			}
-		})
-	}
 }

@@ -18,18 +18,12 @@ import (
 // it was sealed. Labels may keep arriving for days, so late results are never closed, and their repeated examples are
 // removed with each post (C22).
 
-// SealOf returns the sequence of the seal of a post's version, or 0 if it has none. It rejects rows that some node
-// could not read (C25). It implements ingest.Results.
-func (c *Coordinator) SealOf(post *loop.PostRows) (uint64, error) {
-	statesCapture := func(row loop.Outcome) bool { return row.CapturedAt != 0 || row.CapturedBy != "" }
-	if c.node.EncodingVersion() < state.CorrectingResults && slices.ContainsFunc(post.Rows, statesCapture) {
-		return 0, loop.Conflict("captured_at",
-			"capture times and sources need encoding version %d: upgrade all nodes of the cluster", state.CorrectingResults)
-	}
-
+// SealOf returns the sequence of the seal of a post's version, or 0 if it has none. It implements
+// ingest.Results.
+func (c *Coordinator) SealOf(post *loop.PostRows) uint64 {
 	var v state.ModelVersion
 	c.node.View(func(s *state.State) { v, _ = s.Model(post.Post.ModelLine, post.Post.Version) })
-	return v.Sequence, nil
+	return v.Sequence
 }
 
 // Matches compares each row of a post with the current result of its example. It implements ingest.Results.
@@ -40,7 +34,7 @@ func (c *Coordinator) Matches(ctx context.Context, space *loop.Space, post *loop
 // markLate marks the posts that are late results. Only the view knows which sets a version was sealed with.
 func (c *Coordinator) markLate(ctx context.Context, command *state.Append) error {
 	areOutcomes := !command.Observed && !command.Scored
-	if !areOutcomes || c.options.Outcomes == nil || c.node.EncodingVersion() < state.LateResults {
+	if !areOutcomes || c.options.Outcomes == nil {
 		return nil
 	}
 
@@ -111,7 +105,7 @@ func (c *Coordinator) checkLateRows(ctx context.Context, in *SealRequest, v *sta
 
 // findLateResults sets models.Results. It makes no query for a line without recent late results.
 func (c *Coordinator) findLateResults(ctx context.Context, space string, models *leader.Models, atLeast uint64) error {
-	if c.options.Outcomes == nil || c.node.EncodingVersion() < state.LateResults {
+	if c.options.Outcomes == nil {
 		return nil
 	}
 

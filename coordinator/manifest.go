@@ -53,11 +53,8 @@ func (t *term) writeManifest(
 		}
 	}
 
-	// Write the whole manifest. Before encoding version PacksInLake, the command must also list the packs.
+	// Write the whole manifest.
 	r.selection = command.Selection
-	if t.node.EncodingVersion() < state.PacksInLake {
-		r.packs = map[string]bool{}
-	}
 	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(ctx, epoch, command.Name, rows, r.samples)
 	return cmp.Or(r.err, err)
 }
@@ -70,8 +67,6 @@ type selectionReader struct {
 	command   *state.Publish
 	selection []state.Selected
 	progress  operations.ProgressFunc
-	// packs, if not nil, holds the packs that were added to the command.
-	packs map[string]bool
 	// err is why samples ended early.
 	err error
 }
@@ -121,10 +116,6 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 			name := sample.Row.Name
 			if !isSelected(&state.Selected{Round: name.Round, Component: name.Component}, name.Index) {
 				continue
-			}
-			if pack := sample.Address.Key; r.packs != nil && !r.packs[pack] {
-				r.packs[pack] = true
-				r.command.Packs = append(r.command.Packs, pack)
 			}
 			if !yield(sample.Row, sample.Address) {
 				return

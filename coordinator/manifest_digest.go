@@ -116,5 +116,5 @@ func (t *term) defersDigest(command *state.Publish, copiedRows int64) bool {
 	isOfRound := command.Name == command.Campaign || command.Revises != 0
 	_, isSuspect := t.coordinator.damagedManifests.LoadAndDelete(command.Campaign)
 	isLarge := copiedRows > t.options.DigestRows
-	return isOfRound && isLarge && !isSuspect && t.node.EncodingVersion() >= state.DeferredDigests
+	return isOfRound && isLarge && !isSuspect
 }

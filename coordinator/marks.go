@@ -89,7 +89,7 @@ func (t *term) keepMark(ctx context.Context) error {
 			err = t.updateMark(ctx)
 		} else {
 			err = t.claimLake(ctx)
-			if t.usesMarks() && err == nil {
+			if t.options.Marks != nil && err == nil {
 				lastListedAt = time.Now()
 			}
 		}
@@ -107,11 +107,6 @@ func (t *term) keepMark(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// usesMarks reports whether the lake can store marks, and the cluster's encoding version has tenures.
-func (t *term) usesMarks() bool {
-	return t.options.Marks != nil && t.node.EncodingVersion() >= state.Tenures
 }
 
 // markName includes the cluster's ID, so that a restored cluster ignores the marks of the one that it replaces.
@@ -262,7 +257,7 @@ func (t *term) verifyMarks(ctx context.Context) ([]string, error) {
 // claimLake returns an error unless the leader's mark is current and no mark is foreign. It removes the marks of
 // earlier tenures.
 func (t *term) claimLake(ctx context.Context) error {
-	if !t.usesMarks() {
+	if t.options.Marks == nil {
 		return nil
 	}
 	if err := t.updateMark(ctx); err != nil {

@@ -163,37 +163,29 @@ func TestMoneyIsRaised(t *testing.T) {
 	})
 }
 
-// A stopping worker returns the units that it will not finish, and another worker gets them immediately. Units that
-// were not started cost nothing; the others are charged for their elapsed time.
+// A stopping worker returns the units that it will not finish, and another worker gets them immediately.
 func TestGivenBack(t *testing.T) {
-	for _, begun := range []bool{false, true} {
-		inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-			w.paid(1_000_000)
-			ann := w.Join("ann")
-			u := w.Next(ann, 1)[0]
-			w.Idle(7 * time.Millisecond)
-			want := uint64(0)
-			if begun {
-				w.Coord.Unfinished(ann, u)
-				want = 7
-			}
-			if err := w.Coord.Fail(t.Context(), ann, u, ""); err != nil {
-				t.Fatal(err)
-			}
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.paid(1_000_000)
+		ann := w.Join("ann")
+		u := w.Next(ann, 1)[0]
+		w.Idle(7 * time.Millisecond)
+		if err := w.Coord.Fail(t.Context(), ann, u, ""); err != nil {
+			t.Fatal(err)
+		}
 
-			if got := w.Next(w.Join("bob"), 20); !slices.Contains(got, u) {
-				t.Errorf("bob makes %v, and not %v", got, u)
-			}
-			w.Pass(2 * coordinator.ReportEvery)
-			if got := w.spent(); got.Millis != want {
-				t.Errorf("begun %v: %+v, want %d ms", begun, got, want)
-			}
-		})
-	}
+		if got := w.Next(w.Join("bob"), 20); !slices.Contains(got, u) {
+			t.Errorf("bob makes %v, and not %v", got, u)
+		}
+		w.Pass(2 * coordinator.ReportEvery)
+		if got := w.spent(); got.Millis != 0 {
+			t.Errorf("%+v is charged without a reading", got)
+		}
+	})
 }
 
 // A unit's usage counts once, however often it is delivered and even if responses are lost. A unit that failed, hung or
-// vanished counts as far as it ran, and not again when it returns.
+// vanished counts as far as it ran.
 func TestMetersCountOnce(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.paid(1_000_000)
@@ -223,26 +215,17 @@ func TestMetersCountOnce(t *testing.T) {
 		if err := w.Coord.Fail(t.Context(), s, units[0], "out of memory"); err != nil {
 			t.Fatal(err)
 		}
+		w.Coord.Metered(w.Meter("ann", units[0], 7, nil))
 		wants("failed after 7 ms", 1007)
 		w.Takes(s, "ann", units[1], 500)
 		wants("another took 500", 1507)
 
 		w.Pass(20 * time.Second) // the failed unit may be handed out again
-		held := w.Next(s, 3)
+		w.Next(s, 3)
 		w.Idle(5 * time.Millisecond)
 		w.Coord.Leave(s, nil)     // two slots, four units: one since half a minute, one since 5 ms
 		limit := uint64(2 * 1000) // what the longest was reserved
 		wants("vanished", 1507+limit+5)
-		s = w.Join("ann", units[2], held[0], held[1], held[2])
-		w.Takes(s, "ann", units[2], 1900)
-		wants("back with what was charged", 1507+limit+5)
-		w.Takes(s, "ann", held[0], 905)
-		wants("back with the one that was begun", 1507+limit+905)
-		w.Takes(s, "ann", held[1], 100)
-		wants("and with one that was not", 1507+limit+905+100)
-		// A worker's clock may say anything.
-		w.Takes(s, "ann", held[2], 1<<62)
-		wants("a week at most", 1507+limit+905+100+uint64(7*24*time.Hour/time.Millisecond))
 	})
 }
 
@@ -262,7 +245,7 @@ func TestMetersForgetWhoIsGone(t *testing.T) {
 			}
 
 			w.Coord.View(func(_ *state.State, l *coordinator.Leadership) {
-				if n := l.Leader().RetainedEntries(); n != 1+i { // the meter of this connection, and what each before left with
+				if n := l.Leader().RetainedEntries(); n != 1 { // the meter of this process
 					t.Errorf("%d things are remembered, though the worker has failed or delivered all", n)
 				}
 			})

@@ -154,8 +154,8 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 		}
 
 		// Checked states that the selection has passed the check for duplicates. That keeps the command valid if pending
-		// replacements are committed before it is applied. Older encoding versions lack the field.
-		command.Checked = campaign.Total.Pending > 0 && t.node.EncodingVersion() >= state.PublishingUnderReview
+		// replacements are committed before it is applied.
+		command.Checked = campaign.Total.Pending > 0
 		if audit != nil {
 			if err := audit.checkCurrent(&current, state.Count(command.Selection)); err != nil {
 				return state.Command{}, err

@@ -100,8 +100,7 @@ func (p *purge) record(ctx context.Context, kept map[string]bool) error {
 		}
 	}
 
-	// Earlier encoding versions cannot record exceptions.
-	if !onlyPacksFailed || (len(command.SetAside) > 0 && node.EncodingVersion() < state.UnfinishedDeletions) {
+	if !onlyPacksFailed {
 		return nil
 	}
 

@@ -122,11 +122,7 @@ func (c *Coordinator) trySeal(
 		}
 	}
 
-	c.node.View(func(s *state.State) {
-		if s.Version() >= state.RepeatedOutcomes {
-			seal.Partial = leader.PartialSets(posted.Sets, sizes, dropRepeats)
-		}
-	})
+	seal.Partial = leader.PartialSets(posted.Sets, sizes, dropRepeats)
 
 	notices := c.endNotices(ctx, in.Line) // before the seal, which may begin the last round
 

@@ -23,7 +23,7 @@ func (w *world) paidByToken(tokens int) {
 func (w *world) uses(session, worker string, u loop.Unit) error {
 	w.Stage(worker, u)
 	d := coordinatortest.Made(worker, u)
-	d.Millis, d.Usage = 10, loop.Usage{"tokens": 100, "calls": 1}
+	d.Meter = w.Meter(worker, u, 10, loop.Usage{"tokens": 100, "calls": 1})
 	_, err := coordinatortest.Deliver(w.Coord, session, d)
 	w.Settle()
 	return err
@@ -65,22 +65,6 @@ func TestUsageIsAHardStop(t *testing.T) {
 		w.View.Set(func(v *coordinatortest.View) { v.Tables = map[string]api.Table{"_tallies": {}} })
 		if f := asked[api.Forecast](w, "GET", "/v1/campaigns/c/forecast", ""); f.Spent == nil || f.Spent.Text() != "0.0026 EUR" {
 			t.Errorf("%+v", f.Spent)
-		}
-	})
-}
-
-// C25: a worker of an older release drops the usage, so the campaign would spend beyond its money unnoticed.
-func TestPricedUsageNeedsWorkersThatReportIt(t *testing.T) {
-	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		w.paidByToken(2550)
-		if units := w.Next(w.join(loop.Worker{Name: "old"}), 1); len(units) > 0 {
-			t.Errorf("the older worker is leased %v", units)
-		}
-		if c := w.Show("c"); !strings.Contains(c.Waiting, "a release that cannot report it") {
-			t.Errorf("%s, waits for %q", c.State, c.Waiting)
-		}
-		if units := w.Next(w.Join("ann"), 1); len(units) != 1 {
-			t.Errorf("the current worker is leased %v", units)
 		}
 	})
 }
@@ -147,12 +131,12 @@ func TestMetersCountOnceAcrossLeadersC14(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.paidByToken(1_000_000)
 		join := func(holds ...loop.Unit) string {
-			return w.join(loop.Worker{Name: "ann", Process: "p", Usage: true, Metered: true, Holds: holds})
+			return w.join(loop.Worker{Name: "ann", Process: "p", Holds: holds})
 		}
 		deliver := func(session string, u loop.Unit, units int64) {
 			w.Stage("ann", u)
 			d := coordinatortest.Made("ann", u)
-			d.Usage, d.Meter = loop.Usage{"tokens": 100}, &loop.Meter{Process: "p", Campaign: "c", Millis: 10 * units, Usage: loop.Usage{"tokens": 100 * uint64(units)}}
+			d.Meter = &loop.Meter{Process: "p", Campaign: "c", Millis: 10 * units, Usage: loop.Usage{"tokens": 100 * uint64(units)}}
 			_, _ = coordinatortest.Deliver(w.Coord, session, d) // most results are unknown
 		}
 		wants := func(what string, millis, micros uint64) {

@@ -5,11 +5,12 @@ import (
 	"image"
 	"image/color"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/description"
+	"hone/media/quality/neighbours"
 )
 
 // noisySample is a grey image of about that brightness, from 0 to 1, in the low bits of a 16-bit file.
@@ -45,29 +46,18 @@ func TestLikenessIgnoresTheBitDepth(t *testing.T) {
 		samples := description.Listed(generated)
 
 		stage, gating, _ := c.load("likeness", `{"reference":"sensor"}`)
-		single, err := stage.Inspector().Likeness(t.Context(), c.space, gating, samples)
-		if err != nil {
-			t.Fatal(err)
-		}
 		views, _, err := stage.Inspector().Compare(t.Context(), c.space, gating, samples, samples)
 		if err != nil {
 			t.Fatal(err)
 		}
-		scores := map[string][]float64{"one view": single}
-		for _, view := range views {
-			if view.View == "tone" {
-				scores["tone"] = view.Scores
-			}
-		}
+		tone, _ := lists.First(views, func(v neighbours.Comparison) bool { return v.View == "tone" })
 
-		for _, name := range []string{"one view", "tone"} {
-			totals := make([]float64, 3)
-			for i, score := range scores[name] {
-				totals[i%3] += score
-			}
-			if slices.Index(totals, slices.Max(totals)) != 1 {
-				t.Errorf("%+v, %s: dark, medium and bright samples score %v", bits, name, totals)
-			}
+		totals := make([]float64, 3)
+		for i, score := range tone.Scores {
+			totals[i%3] += score
+		}
+		if totals[1] <= max(totals[0], totals[2]) {
+			t.Errorf("%+v: the total scores by brightness are %v", bits, totals)
 		}
 	}
 }

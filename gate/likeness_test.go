@@ -3,7 +3,6 @@ package gate
 import (
 	"crypto/sha256"
 	"errors"
-	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -49,7 +48,7 @@ func TestLikenessWithErasedReferences(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.data["others"] = c.data["others"][:1]
-	_, err = stage.Inspector().Likeness(t.Context(), c.space, gating, description.Listed(nil))
+	_, err = stage.Inspector().Reference(t.Context(), c.space, gating)
 	if invalid, ok := errors.AsType[*loop.Error](err); !ok || invalid.Field != "tilt_by" {
 		t.Errorf("%v", err)
 	}
@@ -72,11 +71,11 @@ func TestLikenessIgnoresHeldOutImages(t *testing.T) {
 		set := lists.Map(samples, func(s *Sample) description.Sample {
 			return description.InMemory(sha256.Sum256(s.Members[0].Bytes), s.Members)
 		})
-		all, err := stage.Inspector().Likeness(t.Context(), c.space, gating, description.Listed(set))
-		if err != nil || len(all) != 21 || !math.IsNaN(all[20]) {
-			t.Fatalf("%v, %v; want 20 scores and NaN", all, err)
+		views, usable, err := stage.Inspector().Compare(t.Context(), c.space, gating, description.Listed(set), description.Listed(set))
+		if err != nil || len(views) == 0 || slices.Index(usable, false) != 20 {
+			t.Fatalf("%v, %v; want scores of 20 of the 21 samples", usable, err)
 		}
-		return all[:20]
+		return slices.Concat(lists.Map(views, func(v neighbours.Comparison) []float64 { return v.Scores })...)
 	}
 	if a, b := scores("others"), scores("altered"); !slices.Equal(a, b) || slices.Min(a) == slices.Max(a) {
 		t.Errorf("%v\n%v", a, b)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/leadersocket"
 	"hone/gpuworker/wire"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -280,17 +281,8 @@ func (a *Agent) hello(instance string) *wire.Hello {
 		Process:  a.process,
 		Memory:   a.o.Memory,
 
-		// The optional features of the protocol, all of which this build supports.
-		SettingsFor: true,
-		Tilts:       true,
-		Shapes:      true,
-		Assets:      true,
-		Camera:      true,
-		Kronecker:   true,
-		Blocks:      true,
-		ExactValues: true,
-		Usage:       true,
-		Metered:     true,
+		Release:      leadersocket.Release,
+		Capabilities: wire.AllCapabilities,
 	}
 	if a.o.GPUsPerSlot != 1 {
 		frame.GPUsPerSlot = a.o.GPUsPerSlot

@@ -26,10 +26,9 @@ func (a *Agent) watchGPUs() {
 	}
 }
 
-// sendGPUs sends the latest reading, if there is one and the hub wants it. The caller holds
-// the agent's lock.
+// sendGPUs sends the latest reading, if there is one. The caller holds the agent's lock.
 func (l *link) sendGPUs() {
-	if l.welcomed && l.wantsGPUs && len(l.agent.gpus) > 0 {
+	if l.welcomed && len(l.agent.gpus) > 0 {
 		l.socket.post(wire.Frame{GPUs: l.agent.gpus})
 	}
 }

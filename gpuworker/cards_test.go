@@ -22,8 +22,6 @@ func (d *cardDesk) Cards(_ string, cards []loop.Card) {
 	}
 }
 
-// A worker reports GPU health only to a leader that supports it: an older leader would treat the report as a protocol
-// violation.
 func TestGPUHealthIsReported(t *testing.T) {
 	cards := []loop.Card{{ID: "GPU-a", Name: "NVIDIA L4", Memory: 23034, Busy: 97, Used: 20111, Celsius: 71, Watts: 70, Slowed: "heat", Errors: 2}}
 	have := func(o *AgentOptions) { o.Cards = func(context.Context) []loop.Card { return cards } }
@@ -35,17 +33,6 @@ func TestGPUHealthIsReported(t *testing.T) {
 	}
 	if err := w.stop(); err != nil {
 		t.Error(err)
-	}
-
-	deaf := newDesk(units(3, 5)...)
-	s = serve(t, deaf, "127.0.0.1:0", nil)
-	w = work(t, s.url(), have)
-	deaf.wait(t, "all committed", func() bool { return len(deaf.committed) == 15 })
-	if err := w.stop(); err != nil {
-		t.Error(err)
-	}
-	if deaf.joined != 1 {
-		t.Errorf("connected %d times", deaf.joined)
 	}
 }
 

@@ -80,7 +80,6 @@ func (a *Agent) deliver(spooled *spooledUnit) {
 		Unit:    u.ID(),
 		Millis:  spooled.delivery.Millis,
 		Loading: spooled.delivery.Loading,
-		Usage:   spooled.delivery.Usage,
 		Meter:   spooled.delivery.Meter,
 		Errors:  wire.SampleErrors(spooled.delivery.Samples),
 	}
@@ -92,7 +91,7 @@ func (a *Agent) deliver(spooled *spooledUnit) {
 			return
 		}
 
-		if problem := l.checkDeliverable(spooled.delivery.Cluster, finished.Errors); problem != nil {
+		if problem := l.checkDeliverable(spooled.delivery.Cluster); problem != nil {
 			a.dropFailed(spooled, problem)
 			return
 		}
@@ -184,16 +183,11 @@ func (a *Agent) shouldRetryStaging(l *link, spooled *spooledUnit, err error, bac
 	return a.backOff(backoff)
 }
 
-// checkDeliverable returns an error if the hub cannot take a unit: the unit was made for another cluster, or has failed
-// samples that an old hub rejects. An empty cluster ID is unknown, and matches any.
-func (l *link) checkDeliverable(madeFor string, failures []wire.SampleError) error {
+// checkDeliverable returns an error if a unit was made for another cluster than the hub's. An empty cluster ID is
+// unknown, and matches any.
+func (l *link) checkDeliverable(madeFor string) error {
 	if madeFor != "" && l.cluster != "" && madeFor != l.cluster {
 		return fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", madeFor, l.server, l.cluster)
-	}
-	if len(failures) > 0 && !l.acceptsErrors {
-		first := failures[0]
-		return fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)",
-			first.Index, first.Error)
 	}
 	return nil
 }

@@ -44,9 +44,7 @@ type desk struct {
 	failed    []string
 	rejected  []string // samples that were delivered with an error
 	unmade    int
-	// unfinished are those of unmade that were begun.
-	unfinished int
-	holds      [][]loop.Unit // of each join
+	holds     [][]loop.Unit // of each join
 
 	definition loop.Definition
 	// verdict, if set, answers a delivery in place of the desk.
@@ -335,12 +333,6 @@ func (d *desk) one(v loop.Delivery, staged func()) (loop.Standing, error) {
 
 	d.standings = append(d.standings, st)
 	return st, nil
-}
-
-func (d *desk) Unfinished(string, loop.Unit) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.unfinished++
 }
 
 func (d *desk) Fail(_ context.Context, session string, u loop.Unit, problem string) error {

@@ -41,13 +41,6 @@ type CardWatcher interface {
 	Cards(session string, cards []loop.Card)
 }
 
-// Timekeeper is a [Receiver] that accounts for the cost of abandoned work.
-type Timekeeper interface {
-	// Unfinished reports that the worker is stopping in the middle of a unit. A call of Fail without a problem
-	// follows. It does not block.
-	Unfinished(session string, unit loop.Unit)
-}
-
 // UsageKeeper is a [Receiver] that follows generators' use of outside services. Its methods do not block.
 type UsageKeeper interface {
 	// Used reports the usage of a unit that will not be delivered. A call of Fail follows.

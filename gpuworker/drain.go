@@ -106,9 +106,8 @@ func (a *Agent) drain() {
 // returnUnit returns a unit that was not begun or will not be finished. Without a connection, the hub leases it
 // again on its own. The caller holds the lock.
 func (a *Agent) returnUnit(u loop.Unit) {
-	begun := a.busy[u] != nil && a.busy[u].phase == making
 	used := a.usageOf(u)
 	delete(a.busy, u)
-	a.post(wire.Frame{Failed: &wire.UnitStatus{Unit: u.ID(), Begun: begun, Usage: used}})
+	a.post(wire.Frame{Failed: &wire.UnitStatus{Unit: u.ID(), Usage: used}})
 	a.broadcast()
 }

@@ -95,7 +95,7 @@ func TestDrainGivesBackWhatWouldBeLate(t *testing.T) {
 				if !c.finishes {
 					committed, back = committed-5, 1
 				}
-				if len(e.desk.committed) != committed || e.desk.unmade != back || e.desk.unfinished != back || len(e.desk.failed) > 0 {
+				if len(e.desk.committed) != committed || e.desk.unmade != back || len(e.desk.failed) > 0 {
 					t.Errorf("%d samples committed, want %d; %d units given back, want %d; failed: %v", len(e.desk.committed), committed, e.desk.unmade, back, e.desk.failed)
 				}
 			})

@@ -102,33 +102,6 @@ func TestUnitOfFailedSamples(t *testing.T) {
 	}
 }
 
-// A hub that does not know failed samples hears of a failed unit, as it always has.
-func TestFailedSampleBeforeAnOldHub(t *testing.T) {
-	d := newDesk()
-	d.dropsFailed = true
-	w := work(t, serve(t, d, "127.0.0.1:0", nil).url(), func(o *AgentOptions) {
-		o.Generators = []Generator{flaky{fails: func(i uint64) error { return map[uint64]error{3: errors.New("cut off")}[i] }}}
-	})
-	d.wait(t, "the worker", func() bool { return d.joined == 1 })
-	l := w.agent.awaitLink()
-	w.agent.mu.Lock()
-	l.acceptsErrors = false
-	w.agent.mu.Unlock()
-
-	d.mu.Lock()
-	d.pending = units(2, 5)
-	d.changed()
-	d.mu.Unlock()
-
-	d.wait(t, "both units", func() bool { return len(d.standings)+len(d.failed) == 2 })
-	d.mu.Lock()
-	defer d.mu.Unlock()
-
-	if len(d.committed) != 5 || len(d.failed) != 1 || !strings.Contains(d.failed[0], "sample 3: cut off") {
-		t.Errorf("%d committed, failed %q", len(d.committed), d.failed)
-	}
-}
-
 func TestErrorsOfADeliveryAreChecked(t *testing.T) {
 	u := loop.Unit{Campaign: "c", Round: 1, First: 10, Count: 2}
 	rows, err := wire.EncodeRows([]loop.Staged{{Index: 10}, {Index: 11, Length: 1024}})

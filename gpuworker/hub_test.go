@@ -11,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/api/leadersocket"
 	"hone/gpuworker/wire"
 	"hone/loop"
 	"hone/tests/await"
@@ -87,7 +88,7 @@ func (r *raw) wantRefusal(what string, final bool) {
 }
 
 func helloOf(name string, holds ...loop.Unit) wire.Frame {
-	h := &wire.Hello{Name: name, Instance: "instance-of-worker-" + name, Slots: 2, Generators: []wire.Generator{{Name: "echo", Version: "1", Batch: 32, Memory: 9000}},
+	h := &wire.Hello{Name: name, Process: "p", Release: leadersocket.Release, Instance: "instance-of-worker-" + name, Slots: 2, Generators: []wire.Generator{{Name: "echo", Version: "1", Batch: 32, Memory: 9000}},
 		Throughput: loop.Paces{{Generator: "echo", Settings: loop.Settings{"fidelity": "draft"}, Samples: 50, Millis: 1200, Loading: 9000}}}
 	for _, u := range holds {
 		h.Announced = append(h.Announced, u.ID())
@@ -538,4 +539,23 @@ func TestHandshake(t *testing.T) {
 	if idle.hasCapacity() {
 		t.Error("a hub that does not run lets workers in")
 	}
+}
+
+// C25.
+func TestTheHubAdmitsOnlyWorkersOfThePreviousReleaseOrLater(t *testing.T) {
+	s := serve(t, newDesk(), "127.0.0.1:0", nil)
+	connect := func(name string, release int, capabilities wire.Capabilities) *raw {
+		hello := helloOf(name)
+		hello.Hello.Release = release
+		hello.Hello.Capabilities = capabilities
+		r := dial(t, s)
+		r.say(hello)
+		return r
+	}
+	lacksOne := wire.AllCapabilities
+	lacksOne.ExactValues = false
+
+	connect("old", 0, lacksOne).wantRefusal("upgrade Hone on this machine", true)
+	connect("previous", 0, wire.AllCapabilities).want("a welcome", welcome)
+	connect("next", leadersocket.Release+1, wire.Capabilities{}).want("a welcome", welcome)
 }

@@ -41,14 +41,6 @@ type link struct {
 	maxInline int
 	// cluster is the ID of the hub's cluster.
 	cluster string
-	// wantsGPUs reports that the hub wants GPU telemetry.
-	wantsGPUs bool
-	// acceptsErrors reports that the hub accepts deliveries with failed samples.
-	acceptsErrors bool
-	// wantsRateLimits reports that the hub wants to know of generators that are rate limited.
-	wantsRateLimits bool
-	// metered reports that the hub charges by the agent's meters.
-	metered bool
 	// direct reports that bundles may be uploaded directly into the lake. targets holds, by unit ID, the channel of
 	// each upload that waits for its target.
 	direct  bool
@@ -260,7 +252,7 @@ func (l *link) listen() error {
 	}
 }
 
-// handleWelcome records what the hub supports, and sends what could not be sent without a connection.
+// handleWelcome records what the hub offers, and sends what could not be sent without a connection.
 func (l *link) handleWelcome(greeting *wire.Greeting) {
 	a := l.agent
 	a.mu.Lock()
@@ -269,11 +261,7 @@ func (l *link) handleWelcome(greeting *wire.Greeting) {
 	l.welcomed = true
 	l.maxInline = greeting.MaxInline
 	l.cluster = greeting.Cluster
-	l.wantsGPUs = greeting.GPUs
-	l.acceptsErrors = greeting.Errors
 	l.direct = greeting.Direct && !a.customStage
-	l.wantsRateLimits = greeting.Waiting
-	l.metered = greeting.Metered
 	a.sendMeters()
 	l.sendGPUs()
 	a.o.Logger.Info("connected", "server", l.server, "holds", len(a.spooled)+len(a.busy))

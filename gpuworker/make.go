@@ -78,7 +78,6 @@ func (a *Agent) serve(t task) {
 	a.paces.Add(generator.Name, t.expander.paceSettings(t.unit),
 		t.unit.Count, elapsed.Milliseconds(), loading.Milliseconds())
 	a.cooldowns[generator.Name].backoff.Reset()
-	used := a.usageOf(t.unit)
 	meterTotal := a.addToMeter(t)
 	a.mu.Unlock()
 
@@ -89,7 +88,6 @@ func (a *Agent) serve(t task) {
 		Cluster:   t.cluster,
 		Millis:    elapsed.Milliseconds(),
 		Loading:   loading.Milliseconds(),
-		Usage:     used,
 		Meter:     meterTotal,
 	}
 	a.wg.Go(func() { a.spoolAndDeliver(t.generator, d, delivery) })

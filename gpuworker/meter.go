@@ -33,9 +33,7 @@ func (a *Agent) addToMeter(t task) *loop.Meter {
 	j := a.busy[t.unit]
 	key := meterKey{t.cluster, t.unit.Campaign}
 
-	// There is nothing to add if the unit never reached its generator, or if it was leased by an older hub, which
-	// charges units itself.
-	if j == nil || j.timer == nil || !t.link.metered {
+	if j == nil || j.timer == nil { // the unit never reached its generator
 		return nil
 	}
 
@@ -63,7 +61,7 @@ func (a *Agent) addToMeter(t task) *loop.Meter {
 // have died before it replicated the readings. The caller holds the lock.
 func (a *Agent) sendMeters() {
 	l := a.link
-	if l == nil || !l.metered {
+	if l == nil || !l.welcomed {
 		return
 	}
 

@@ -54,13 +54,3 @@ func TestWorkersKeepMetersC14(t *testing.T) {
 		s.stop()
 	}
 }
-
-// C25: an older leader charges deliveries itself, so the meter must not count them for a later one.
-func TestUnitsOfAnOlderLeaderAreNotMeteredC14(t *testing.T) {
-	d := newDesk(units(1, 2)...)
-	w := work(t, serve(t, d, "127.0.0.1:0", nil).url(), nil)
-	d.wait(t, "the delivery", func() bool { return len(d.standings) == 1 })
-	if err := w.stop(); err != nil || len(w.agent.meters) > 0 {
-		t.Errorf("%v, %v", err, w.agent.meters)
-	}
-}

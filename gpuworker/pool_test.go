@@ -7,7 +7,7 @@ import (
 	"hone/tests/await"
 )
 
-// A worker reports its price and preemption rate to the leader. One that reports none, like an older build, has no
+// A worker reports its price and preemption rate to the leader. One that reports none has no
 // pool.
 func TestPoolIsTold(t *testing.T) {
 	for _, want := range []loop.Pool{{}, {Name: "spot", Price: 1.25, Preemptions: .05}} {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"hone/api/leadersocket"
 	"hone/gpuworker/wire"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -113,6 +114,9 @@ func (s *session) handshake(request context.Context) error {
 		return &loop.Error{Problem: "the first frame is not a hello"}
 	}
 
+	if err := leadersocket.CheckRelease(f.Hello.WorkerRelease()); err != nil {
+		return err
+	}
 	s.worker, err = f.Hello.Parse()
 	if err != nil {
 		return err
@@ -148,17 +152,14 @@ func (s *session) handshake(request context.Context) error {
 
 	s.hub.bindToTerm(s, term)
 
-	// The welcome tells the worker which optional parts of the protocol this hub supports.
-	_, wantsGPUs := s.hub.o.Dispatcher.(CardWatcher)
-	_, metered := s.hub.o.Receiver.(meterReader)
 	s.socket.post(wire.Frame{Welcome: &wire.Greeting{
 		MaxInline: s.hub.o.Small,
 		Cluster:   s.hub.o.Cluster,
-		GPUs:      wantsGPUs,
-		Errors:    true, // it accepts deliveries with failed samples
-		Waiting:   true, // it wants reports of rate limits
-		Metered:   metered,
 		Direct:    s.hub.o.Uploads != nil,
+		GPUs:      true,
+		Errors:    true,
+		Metered:   true,
+		Waiting:   true,
 	}})
 	return nil
 }
@@ -442,8 +443,7 @@ func (s *session) handleFailed(status *wire.UnitStatus) error {
 	}
 
 	problem := wire.Clip(status.Problem)
-	failed := problem != ""
-	if failed {
+	if problem != "" {
 		s.log().Warn("a worker failed a unit", "unit", u.ID(), "problem", problem)
 	}
 
@@ -453,11 +453,6 @@ func (s *session) handleFailed(status *wire.UnitStatus) error {
 	}
 	if keeper, ok := s.hub.o.Receiver.(UsageKeeper); ok && len(status.Usage) > 0 {
 		keeper.Used(s.id, u, status.Usage)
-	}
-
-	// A unit that was begun, and is returned without a problem, was interrupted because the worker is stopping.
-	if timekeeper, ok := s.hub.o.Receiver.(Timekeeper); ok && status.Begun && !failed {
-		timekeeper.Unfinished(s.id, u)
 	}
 
 	if err := s.hub.o.Receiver.Fail(s.hub.leasing, s.id, u, problem); err != nil {

@@ -212,7 +212,7 @@ func TestTransientUploadErrorsAreRetried(t *testing.T) {
 	}
 }
 
-// A direct upload survives a failover, unless the next leader does not offer direct uploads, like an older build.
+// A direct upload survives a failover, unless the next leader does not offer direct uploads.
 func TestDirectUploadAfterFailover(t *testing.T) {
 	for _, offered := range []bool{true, false} {
 		d := newDesk(units(1, 5)...)

@@ -33,7 +33,7 @@ func (a *Agent) reportRateLimited(u loop.Unit, reason string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	l := a.link
-	if l != nil && l.wantsRateLimits && time.Since(a.lastRateLimitReport) >= rateLimitReportInterval {
+	if l != nil && l.welcomed && time.Since(a.lastRateLimitReport) >= rateLimitReportInterval {
 		a.lastRateLimitReport = time.Now()
 		l.socket.post(wire.Frame{Waiting: &wire.UnitStatus{Unit: u.ID(), Problem: wire.Clip(reason)}})
 	}

@@ -18,8 +18,8 @@ import (
 
 // Results looks up what is stored for the model version of a post.
 type Results interface {
-	// SealOf returns the sequence of the version's seal, or 0. An error rejects the post.
-	SealOf(post *loop.PostRows) (uint64, error)
+	// SealOf returns the sequence of the version's seal, or 0.
+	SealOf(post *loop.PostRows) uint64
 	// Matches compares each row with the current result of its example.
 	Matches(ctx context.Context, space *loop.Space, post *loop.PostRows) ([]correction.Match, error)
 }
@@ -33,7 +33,7 @@ func (s *submission) commitOutcomes(ctx context.Context, post loop.PostRows) (ap
 	}
 
 	// A client's own key counts once, and so does a post whose rows a job may yet count for the seal.
-	seal, _ := s.Results.SealOf(&post) // it has accepted these rows above
+	seal := s.Results.SealOf(&post)
 	isWatched := seal != 0 || correction.AreDated(post.Rows)
 	if !isWatched || !strings.HasPrefix(post.Post.Key, reservedKeyPrefix) {
 		posted.Warning = s.supersededWarning(ctx, &post)
@@ -68,14 +68,10 @@ func (s *submission) supersededWarning(ctx context.Context, post *loop.PostRows)
 
 // commitToVersion commits outcomes to a version that may be sealed, even while they wait.
 func (s *submission) commitToVersion(ctx context.Context, post loop.PostRows) (api.Posted, error) {
-	seal, err := s.Results.SealOf(&post)
-	if err != nil {
-		return api.Posted{}, err
-	}
-
+	seal := s.Results.SealOf(&post)
 	if seal == 0 {
 		posted, err := s.commit(ctx, post)
-		seal, _ = s.Results.SealOf(&post) // it has accepted these rows above
+		seal = s.Results.SealOf(&post)
 		if seal == 0 || !errors.Is(err, loop.ErrConflict) {
 			return posted, err
 		}

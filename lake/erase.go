@@ -79,7 +79,7 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 		return err
 	}
 
-	if !isCompressedPack(pack) || !l.compactPacks() {
+	if !isCompressedPack(pack) || !l.compactPacks.Load() {
 		return l.PutPack(ctx, epoch, 0, write)
 	}
 	var erased bytes.Buffer

@@ -18,7 +18,6 @@ import (
 // writeCompressedVersions stores a manifest of several frames, and a delta that replaces one row and doubles the rows.
 func writeCompressedVersions(t *testing.T) (l *Lake, base, delta version) {
 	l = openUnsynced(t)
-	l.SetCompressedManifests(func() bool { return true })
 	entries := lists.Tabulate(2*minCompressedRows, func(i int) entry {
 		e := trainingEntry(i, byte(i/512))
 		e.row.Digest = sha256.Sum256(fmt.Append(nil, i))

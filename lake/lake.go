@@ -57,8 +57,8 @@ type Lake struct {
 	session string
 	// currentKey returns the current key of a pack: see SetForwarding.
 	currentKey func(key string) string
-	// compactPacks and compressesManifests choose the forms of new objects: see their setters.
-	compactPacks, compressesManifests func() bool
+	// compactPacks chooses the forms of new packs: see SetCompactPacks.
+	compactPacks atomic.Bool
 	// checksums maps the Key of a verified manifest or address object to its CRC-32: see verify.
 	checksums sync.Map
 	health    health
@@ -105,15 +105,12 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 	}
 
 	l := &Lake{
-		dir:          dir,
-		resolved:     resolved,
-		stageLimit:   o.StageLimit,
-		root:         root,
-		disk:         newDisk(root),
-		currentKey:   func(key string) string { return key },
-		compactPacks: func() bool { return false },
-
-		compressesManifests: func() bool { return false },
+		dir:        dir,
+		resolved:   resolved,
+		stageLimit: o.StageLimit,
+		root:       root,
+		disk:       newDisk(root),
+		currentKey: func(key string) string { return key },
 	}
 	l.store = directory{l} // replaced below if there is a bucket
 	l.location = dir

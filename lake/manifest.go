@@ -107,7 +107,7 @@ func (l *Lake) putManifest(
 	// A draft with a crc also caches that checksum.
 	lines.crc = crc32.NewIEEE()
 	addressOut.crc = crc32.NewIEEE()
-	if storedRows >= minCompressedRows && l.compressesManifests() {
+	if storedRows >= minCompressedRows {
 		lines.compressed = true
 		addressOut.compressed = true
 		write = compressing(write)
@@ -294,7 +294,3 @@ func readHeader(in *bufio.Reader, header any) error {
 	}
 	return nil
 }
-
-// SetCompressedManifests sets the function that reports whether every node can read compressed manifests (C25). Without
-// it, none is compressed. Call SetCompressedManifests before the lake is used concurrently.
-func (l *Lake) SetCompressedManifests(allowed func() bool) { l.compressesManifests = allowed }

@@ -28,9 +28,9 @@ import (
 // tarEnd is the two empty blocks that end a tar.
 var tarEnd = sample.AppendEnd(nil)
 
-// SetCompactPacks sets the function that reports whether new packs may have the compact forms. Without it, all are plain,
-// as programs that read the lake's files expect. Call SetCompactPacks before the lake is used concurrently.
-func (l *Lake) SetCompactPacks(allowed func() bool) { l.compactPacks = allowed }
+// SetCompactPacks sets whether new packs may have the compact forms. By default all are plain, as programs that read the
+// lake's files expect.
+func (l *Lake) SetCompactPacks(allowed bool) { l.compactPacks.Store(allowed) }
 
 // PutSamples puts a pack in the cheapest form that is allowed. samples has the tar entries of each sample, which the
 // caller has verified with sample.ReadSample, and digests the results of that. The object's Bytes are those of the tar,
@@ -48,7 +48,7 @@ func (l *Lake) PutSamples(
 		}
 		return nil
 	}
-	if !l.compactPacks() {
+	if !l.compactPacks.Load() {
 		return l.PutPack(ctx, epoch, rows, write)
 	}
 

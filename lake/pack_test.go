@@ -60,7 +60,7 @@ func (p testPack) address(key string, sample int) loop.Address {
 }
 
 func compacting(l *Lake) *Lake {
-	l.SetCompactPacks(func() bool { return true })
+	l.SetCompactPacks(true)
 	return l
 }
 
@@ -223,7 +223,7 @@ func TestAnErasureWritesAPlainPackUnlessCompactPacksAreChosen(t *testing.T) {
 	l := compacting(openLake(t))
 	pack := randomPack(t, 5, 64)
 	compressed := pack.put(t, l).Key
-	l.SetCompactPacks(func() bool { return false })
+	l.SetCompactPacks(false)
 
 	erased, err := l.Erase(t.Context(), 2, compressed, []loop.Address{pack.address(compressed, 0)})
 

@@ -2,6 +2,9 @@ package lake
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"hone/internal/lists"
@@ -30,11 +33,14 @@ func TestAReaderOfAWholeObjectDetectsAWrongBit(t *testing.T) {
 
 // C26: one wrong bit is detected even if the base's checksum is cached, and a repaired base is used again.
 func TestADeltaIsStoredOnlyWhileItsBaseIsIntact(t *testing.T) {
-	const rows = 20_000
+	const rows = 40_000
+	random := rand.New(rand.NewPCG(1, 2))
 	l := openUnsynced(t)
 	base := writeVersion(t, l, lists.Tabulate(rows, func(i int) entry {
-		address := loop.Address{Key: packKey(0), Offset: int64(i) * 1024, Length: 1024}
-		return entry{manifestRow(sample.Train, 1, 0, uint64(i)), address}
+		// Random digests and offsets keep the compressed objects large.
+		row := manifestRow(sample.Train, 1, 0, uint64(i))
+		row.Digest = sha256.Sum256(fmt.Append(nil, i))
+		return entry{row, loop.Address{Key: packKey(0), Offset: random.Int64N(1 << 40), Length: 1 + random.Int64N(1<<20)}}
 	}))
 	if base.addresses.Bytes < minChecksumBytes {
 		t.Fatalf("got %d bytes of addresses, want at least %d", base.addresses.Bytes, minChecksumBytes)
@@ -46,7 +52,7 @@ func TestADeltaIsStoredOnlyWhileItsBaseIsIntact(t *testing.T) {
 				l.checksums.Clear()
 			}
 			for _, intact := range []bool{false, true, false, true} {
-				flipBit(t, localPath(l, object.Key), object.Bytes/2)
+				flipBit(t, localPath(l, object.Key), minChecksumBytes/2)
 
 				stored := storesUnchangedDelta(t, l, base)
 

@@ -1,8 +1,6 @@
 package loop
 
 import (
-	"cmp"
-
 	"hone/internal/invalid"
 	"hone/loop/sample"
 )
@@ -31,7 +29,7 @@ type Generator struct {
 type Worker struct {
 	// Name is unique among workers and stable across restarts. It also names the worker's staging area.
 	Name string `json:"name"`
-	// Process distinguishes successive processes with the same name. Older builds leave it empty.
+	// Process distinguishes successive processes with the same name. It also names their meters.
 	Process string `json:"process,omitempty"`
 	// Slots is the number of units that the worker generates concurrently.
 	Slots int `json:"slots"`
@@ -41,39 +39,15 @@ type Worker struct {
 	Type string `json:"type,omitempty"`
 	// Memory is the memory of the worker's largest GPU, in MiB; 0 if it has no GPU or does not report one.
 	Memory int64 `json:"memory,omitempty"`
-	// Pool is zero if the worker names no pool. Older builds omit it.
+	// Pool is zero if the worker names no pool.
 	Pool       Pool        `json:"pool,omitzero"`
 	Generators []Generator `json:"generators"`
 	// Outputs lists the members of every sample, by generator name. Generators that declare none are omitted.
 	Outputs map[string][]string `json:"outputs,omitempty"`
 	// Needs has the resource requirements, by generator name. Generators that declare none are omitted.
 	Needs map[string]Need `json:"needs,omitempty"`
-	// Settings has the available settings, by generator name. Generators without settings are omitted. Older builds
-	// omit the field, because they would not pass settings to a generator.
+	// Settings has the available settings, by generator name. Generators without settings are omitted.
 	Settings map[string]Choices `json:"settings,omitempty"`
-
-	// The following flags announce capabilities that older builds lack.
-
-	// Tilts is set if the worker's build can draw tilted rounds (see Round.Tilted).
-	Tilts bool `json:"tilts,omitempty"`
-	// Shapes is set if the worker's build draws values by TiltedFactor.Shape.
-	Shapes bool `json:"shapes,omitempty"`
-	// Assets is set if the worker's build fetches assets.
-	Assets bool `json:"assets,omitempty"`
-	// Camera is set if the worker's build applies the factors that have Factor.Camera, and knows Factor.Integer.
-	Camera bool `json:"camera,omitempty"`
-	// Kronecker is set if the worker's build draws values by Component.KroneckerStart.
-	Kronecker bool `json:"kronecker,omitempty"`
-	// Blocks is set if the worker's build draws by Round.Block.
-	Blocks bool `json:"blocks,omitempty"`
-	// ExactValues is set if the worker's build applies Component.Values, Component.Submitted and Round.AssetDraws.
-	ExactValues bool `json:"exact_values,omitempty"`
-	// SettingsFor is set if the worker's build applies [SettingsRules].
-	SettingsFor bool `json:"settings_for,omitempty"`
-	// Usage is set if the worker's build passes on the [Usage] that its generators report.
-	Usage bool `json:"usage,omitempty"`
-	// Metered is set if the worker keeps a [Meter] for each campaign.
-	Metered bool `json:"metered,omitempty"`
 
 	// Paces is the worker's recently measured throughput.
 	Paces Paces `json:"paces,omitempty"`
@@ -180,9 +154,7 @@ type Delivery struct {
 	// Loading is the time that the generator took to load beforehand, in milliseconds. Processes that loaded
 	// concurrently count once.
 	Loading int64 `json:"loading,omitempty"`
-	// Usage is what the generator reported for the unit.
-	Usage Usage `json:"usage,omitempty"`
-	// Meter is the worker's reading after the unit. Without one, the leader charges Millis, Loading and Usage itself.
+	// Meter is the worker's reading after the unit, by which the leader charges the campaign (C14).
 	Meter *Meter `json:"meter,omitempty"`
 	// Cluster is the ID of the cluster whose round the unit belongs to; empty if unknown.
 	Cluster string `json:"cluster,omitempty"`
@@ -213,7 +185,7 @@ const Bundle = "samples.tar"
 
 // Validate rejects a delivery unless its rows are exactly its unit's samples, in order and without overlap.
 func (d *Delivery) Validate() error {
-	if err := cmp.Or(d.Unit.Validate(), d.Usage.Validate()); err != nil {
+	if err := d.Unit.Validate(); err != nil {
 		return err
 	}
 	if d.Meter != nil && d.Meter.Validate() != nil {

@@ -20,12 +20,6 @@ type GateCapacity struct {
 	Interval time.Duration
 	// Missing explains why neither the server nor a gate machine can judge the samples. It is empty if one can.
 	Missing string
-	// WholeBins is set if one of the machines runs a release that cannot expand a TiltedFactor.Shape.
-	WholeBins bool
-	// LacksKronecker is set if one of the machines runs a release that ignores Component.KroneckerStart.
-	LacksKronecker bool
-	// LacksEvenAssets says the same for Round.AssetDraws.
-	LacksEvenAssets bool
 }
 
 // Pooled reports whether the samples are judged by gate machines, or wait for one.

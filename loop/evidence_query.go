@@ -35,11 +35,7 @@ type EvidenceQuery struct {
 	TiltBy string
 	// Objective, the policy's objective, adds the rewards or losses of Learn[0] as the last entries.
 	Objective string
-	// Accumulate adds to the scores the positions of numeric values in their bins, as Objective does. It is
-	// Budget.Accumulate of the round that the evidence is for.
-	Accumulate bool
-	// FollowFailures adds the results by class and the outcomes on unseen samples. It is set if the round has
-	// Budget.FollowFailures, and its policy uses them.
+	// FollowFailures adds the results by class and the outcomes on unseen samples. It is set if the policy uses them.
 	FollowFailures bool
 	// QuotaBy is Campaign.QuotaBy, the first choice for the factor whose levels are the classes.
 	QuotaBy string

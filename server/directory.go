@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/coordinator/state"
 	"hone/internal/datadir"
 	"hone/internal/filelock"
 	"hone/internal/gitignore"
@@ -73,14 +72,4 @@ func OpenLake(location, dir string, copyLimit int64) (*lake.Lake, error) {
 		gitignore.All(location)
 	}
 	return store, err
-}
-
-// chooseLakeForms lets the lake write the compact forms of objects once every node can read them (C25). Packs have them
-// only at the operator's request, because users' programs read packs as files. It returns the test for packs.
-func chooseLakeForms(store *lake.Lake, encodingVersion func() int, wantsCompactPacks bool) func() bool {
-	areReadable := func() bool { return encodingVersion() >= state.CompactPacks }
-	compactPacks := func() bool { return wantsCompactPacks && areReadable() }
-	store.SetCompressedManifests(areReadable)
-	store.SetCompactPacks(compactPacks)
-	return compactPacks
 }

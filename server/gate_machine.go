@@ -79,14 +79,15 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 	defer stage.Close()
 
 	machine, err := gatepool.NewMachine(gatepool.MachineOptions{
-		Client:    o.Client,
-		Name:      o.Name,
-		Build:     buildinfo.Version(),
-		Slots:     o.Programs.Processes,
-		Stage:     stage,
-		Grace:     o.Grace,
-		Connected: o.Connected,
-		Logger:    o.Logger,
+		Client:          o.Client,
+		Name:            o.Name,
+		Build:           buildinfo.Version(),
+		SetCompactPacks: store.SetCompactPacks,
+		Slots:           o.Programs.Processes,
+		Stage:           stage,
+		Grace:           o.Grace,
+		Connected:       o.Connected,
+		Logger:          o.Logger,
 		CheckLake: func(ctx context.Context, cluster string) error {
 			owner, err := store.Owner(ctx)
 			switch {
@@ -110,7 +111,6 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 		return err
 	}
 
-	store.SetCompactPacks(machine.CompactPacks)
 	return runInOrder(ctx, machine.Run, func(ctx context.Context) error {
 		return followDeletions(ctx, machineDeletionPoll, o.Client.Deletions, stage, store, o.Logger)
 	})

@@ -153,7 +153,7 @@ func (p *process) serve(
 
 	// The gates are the quality checks of samples. The stage runs them on this node, and the pool adds the gate
 	// machines, which are remote processes that run gates.
-	compactPacks := chooseLakeForms(store, node.EncodingVersion, o.CompactPacks)
+	store.SetCompactPacks(o.CompactPacks)
 	stage := gate.New(gate.Options{
 		Lake:       store,
 		Gates:      gates,
@@ -166,7 +166,7 @@ func (p *process) serve(
 		Stage:        stage,
 		Lake:         store,
 		Leader:       late,
-		CompactPacks: compactPacks,
+		CompactPacks: o.CompactPacks,
 		Authorise:    nameAuthoriser{}.Authorise,
 		Cluster:      node.Cluster(),
 		Logger:       o.Logger,

@@ -174,7 +174,7 @@ func BenchmarkDecideAssets(b *testing.B) {
 			began := cpuTime()
 
 			for b.Loop() {
-				if round, err = decide.Decide(space, &policy, nil, evidence, loopspace.Budget{Campaign: "c", Number: 1, Train: 100_000, Revision: loopspace.MainEffects}, 1); err != nil || len(round.Components) < 2 {
+				if round, err = decide.Decide(space, &policy, nil, evidence, loopspace.Budget{Campaign: "c", Number: 1, Train: 100_000}, 1); err != nil || len(round.Components) < 2 {
 					b.Fatal(err, round.Components)
 				}
 			}

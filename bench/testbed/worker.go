@@ -17,6 +17,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/api/leadersocket"
 	"hone/gpuworker"
 	"hone/gpuworker/wire"
 	"hone/loop"
@@ -130,7 +131,8 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 		Instance:   strings.Repeat("0", 16) + w.name,
 		Slots:      slots,
 		Type:       "bench",
-		Kronecker:  true,
+		Process:    w.name,
+		Release:    leadersocket.Release,
 		Generators: []wire.Generator{{Name: Generator.Name, Version: Generator.Version}},
 	}
 	if err := w.send(wire.Frame{Hello: hello}); err != nil {

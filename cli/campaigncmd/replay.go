@@ -20,7 +20,7 @@ func replayCommand() *cli.Command {
 		ArgsUsage: "[CAMPAIGN] [N]",
 		Description: `Given a round's evidence, space and policy versions, previous round, budget and seed, the same build
 must produce the same bytes. Without N, recomputes every round. If a round differs, shows the first
-differences and exits with 1. Changes nothing.
+differences and exits with 1, unless an earlier release decided it by other rules. Changes nothing.
 
 Examples:
    hone round replay loop
@@ -52,7 +52,7 @@ Examples:
 				return err
 			}
 
-			mismatches := lists.Count(replays, func(r api.Replay) bool { return !r.Identical })
+			mismatches := lists.Count(replays, func(r api.Replay) bool { return !r.Identical && !differsByItsRules(&r) })
 			if mismatches > 0 {
 				return fmt.Errorf("%s of %d could not be reproduced",
 					cmdutil.CountNoun(mismatches, "round"), len(replays))
@@ -62,6 +62,9 @@ Examples:
 	}
 }
 
+// differsByItsRules reports whether a round was recomputed, and differs because this release decides otherwise.
+func differsByItsRules(r *api.Replay) bool { return r.EarlierRules && !r.Identical && r.Problem == "" }
+
 // writeReplays prints a table of all replays, and then the details of each that was not identical.
 func writeReplays(w io.Writer, replays []api.Replay) {
 	cmdutil.WriteList(w, []string{"ROUND", "RECOMPUTED", "DIGEST", "EVIDENCE"}, replays, func(r api.Replay) []string {
@@ -69,6 +72,8 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 		switch {
 		case r.Problem != "":
 			result = "not recomputed"
+		case differsByItsRules(&r):
+			result = "by other rules"
 		case !r.Identical:
 			result = "DIFFERENT"
 		}
@@ -81,6 +86,10 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 		}
 
 		fmt.Fprintf(w, "\nRound %d", r.Round)
+		if differsByItsRules(&r) {
+			fmt.Fprintln(w, " was decided by an earlier release. Only that release can reproduce it.")
+			continue
+		}
 		if decider := r.DecidedBy; decider != nil && *decider != r.ReplayedBy {
 			fmt.Fprintf(w, ", decided by %s on %s and recomputed by %s on %s",
 				decider.Version, decider.Architecture, r.ReplayedBy.Version, r.ReplayedBy.Architecture)

@@ -214,7 +214,7 @@ func (l *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 				Version:  c.Steered.Version(),
 				Reason:   reason,
 
-				OverBudget: l.marksPauses,
+				OverBudget: true,
 			})
 			continue
 		}

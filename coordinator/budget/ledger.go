@@ -69,8 +69,6 @@ type Ledger struct {
 	finishedRank map[string]int
 	// history sums the work of all campaigns, by generator and settings.
 	history map[string]costHistory
-	// marksPauses is set if the encoding version has SteerCampaign.OverBudget (C25).
-	marksPauses bool
 }
 
 // costHistory is the amount spent on a number of samples.
@@ -92,7 +90,6 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 		queued:       queued,
 		finishedRank: map[string]int{},
 		history:      map[string]costHistory{},
-		marksPauses:  s.Version() >= state.ResumingCampaigns,
 	}
 
 	for i := range l.campaigns {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"hone/loop/statistics"
+	"gonum.org/v1/gonum/mathext"
 )
 
 // faultRates lists the alternative hypotheses: the excess fractions of samples that a faulty worker corrupts. Each has
@@ -155,7 +155,7 @@ func logLikelihoodRatio(u observation, rate, precision, faultyRate float64) floa
 	logLikelihood := func(mean, precision float64) float64 {
 		a := precision * mean
 		b := precision * (1 - mean)
-		return statistics.LogBeta(a+k, b+n-k) - statistics.LogBeta(a, b)
+		return mathext.Lbeta(a+k, b+n-k) - mathext.Lbeta(a, b)
 	}
 	ratio := logLikelihood(faultyRate, unitPrecision) - logLikelihood(rate, precision)
 	return min(maxStep, max(minStep, ratio))

@@ -83,9 +83,9 @@ func (l *Leader) FillCommit(s *state.State, c *state.Commit, deliveries []*Deliv
 		delivered := &c.Deliveries[i]
 		hasRejections := len(d.Judged.Rejected) > 0
 
-		// A doubted worker's rejections use up no attempts (C4), from encoding version Halting on. A poison sample,
-		// which the generator cannot produce, is not the worker's fault, so its rejection counts.
-		delivered.Doubted = s.Version() >= state.Halting && !d.poison && hasRejections &&
+		// A doubted worker's rejections use up no attempts (C4). A poison sample, which the generator cannot produce,
+		// is not the worker's fault, so its rejection counts.
+		delivered.Doubted = !d.poison && hasRejections &&
 			l.health.WorseThanPeers(d.Worker, l.generatorOf(d.Unit.Campaign))
 
 		// A reason may quote its sample, and cannot be erased from the log (C35). So omit it unless the state needs it.

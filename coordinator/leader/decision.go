@@ -82,12 +82,11 @@ func (d *Decision) SetArms(s *state.State, campaign *state.Campaign, arms decide
 	d.Query.AtLeast = max(d.Query.AtLeast, atLeast)
 }
 
-// Advance moves a simulation on to the budget after the given round, with the same workers, sign-offs and target.
+// Advance moves a simulation on to the budget after the given round, with the same sign-offs and target.
 func (d *Decision) Advance(round *loop.Round) {
 	last := d.Budget
 	d.planner = d.planner.After(round, last)
 	d.Budget = d.planner.Next()
-	d.Budget.WholeBins = last.WholeBins
 	d.Budget.Bans = last.Bans
 	d.Budget.Observed = last.Observed
 }

@@ -46,12 +46,15 @@ type Delivery struct {
 	queued bool
 }
 
+// maxUnitMillis caps the times that a delivery states, because a worker's clock is not trusted.
+const maxUnitMillis = int64(7 * 24 * time.Hour / time.Millisecond)
+
 // Staged records that a delivery is safely queued for the gates.
 func (l *Leader) Staged(s *state.State, d *Delivery, now time.Time) {
-	l.chargeDelivery(s, d)
+	l.RecordMeter(s, d.Meter)
 	if sess := l.sessions[d.Session]; sess != nil {
 		if _, wasLeased := sess.leased[d.Unit]; wasLeased { // not a redelivery
-			sess.loading += min(d.Loading, maxCharge)
+			sess.loading += min(d.Loading, maxUnitMillis)
 		}
 		delete(sess.leased, d.Unit)
 		sess.judging[d.Unit] = true
@@ -61,7 +64,7 @@ func (l *Leader) Staged(s *state.State, d *Delivery, now time.Time) {
 	l.schedule.Staged(d.Unit, d.Worker, d.Millis, now)
 	if info := l.campaignInfos[d.Unit.Campaign]; info != nil {
 		info.failureStreak = nil
-		info.unitTime = time.Duration(min(d.Millis, maxCharge)) * time.Millisecond
+		info.unitTime = time.Duration(min(d.Millis, maxUnitMillis)) * time.Millisecond
 		d.queued = true
 		l.countStaged(info, d)
 		l.adjustGateQueue(s, info, d.Unit.Count)
@@ -83,9 +86,6 @@ func (l *Leader) dequeue(s *state.State, d *Delivery) {
 func (l *Leader) Settled(s *state.State, d *Delivery, status loop.Standing, now time.Time) {
 	l.RecordMeter(s, d.Meter) // wasted work is still charged
 	if sess := l.sessions[d.Session]; sess != nil {
-		if _, wasLeased := sess.leased[d.Unit]; wasLeased {
-			l.chargeDelivery(s, d) // for a delivery without a reading; the same reading again adds nothing
-		}
 		delete(sess.leased, d.Unit)
 	}
 
@@ -137,12 +137,7 @@ func (l *Leader) Rejected(s *state.State, d *Delivery, cause string, now time.Ti
 // DeliveryLost records that a delivery's staged bytes are missing, and returns the response for its worker: the unit's
 // status if an earlier delivery settled it and the bytes were then deleted, or otherwise Again (C9).
 func (l *Leader) DeliveryLost(s *state.State, d *Delivery, now time.Time) loop.Standing {
-	if sess := l.sessions[d.Session]; sess != nil {
-		// Unlike dropRedeliveryState, remember what was charged: the worker may redeliver the same unit.
-		delete(sess.kept, d.Unit)
-	}
-
-	l.endJudging(d)
+	l.dropRedeliveryState(d)
 	l.dequeue(s, d)
 	l.ProbeInconclusive(d.Unit.Campaign) // tells the circuit breaker nothing about the gates
 	l.requeue(s, d.Unit, noWorker, now)
@@ -179,8 +174,6 @@ func (l *Leader) endJudging(d *Delivery) {
 
 // dropRedeliveryState drops the per-unit state that was kept for a redelivery.
 func (l *Leader) dropRedeliveryState(d *Delivery) {
-	delete(l.meters.durationAtUsageCharge, workerUnit{d.Worker, d.Unit})
-	delete(l.meters.millisCharged, workerUnit{d.Worker, d.Unit})
 	l.endJudging(d)
 	if sess := l.sessions[d.Session]; sess != nil {
 		delete(sess.kept, d.Unit)

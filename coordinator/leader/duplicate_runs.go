@@ -24,7 +24,7 @@ type RunStore interface {
 	Update(command state.UpdateIndex, entries func() []fingerprint.Entry) error
 }
 
-// MemoryRuns is a RunStore for one term, until the cluster can store runs. The zero value is empty.
+// MemoryRuns is a RunStore for one term, without a lake. The zero value is empty.
 type MemoryRuns struct {
 	index state.DuplicateIndex
 	files map[string][]byte

@@ -59,10 +59,9 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *decide.Poli
 		FirstRound:   max(1, campaign.Round-policy.Window+1),
 		LastRound:    campaign.Round,
 		Timed:        policy.Value.Cost && policy.Value.Time,
-		Accumulate:   s.Rules(c.Name).Accumulate,
 		Objective:    policy.Objective,
 	}
-	if s.Rules(c.Name).FollowFailures && decide.FollowsFailures(policy) {
+	if decide.FollowsFailures(policy) {
 		q.FollowFailures = true
 		q.QuotaBy = c.QuotaBy
 	}

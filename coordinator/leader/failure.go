@@ -14,13 +14,6 @@ import (
 	"hone/loop/space"
 )
 
-// Unfinished charges for a unit that a worker returns half done, unless the worker's own meter counts it.
-func (l *Leader) Unfinished(s *state.State, sessionID string, u loop.Unit, now time.Time) {
-	if sess := l.sessions[sessionID]; sess != nil && !sess.worker.Metered {
-		l.chargeUndelivered(s, sess, u, now)
-	}
-}
-
 // Fail records that a session's worker could not generate a unit. An empty problem means that the worker is stopping
 // and returns the unit. ok is false if the session has ended. If the unit is a poison sample, Fail returns a delivery
 // that rejects it, for the caller to commit.
@@ -46,10 +39,8 @@ func (l *Leader) Fail(
 	if !isDiscarded {
 		l.extendFailureStreak(sess, u.Campaign, now)
 	}
-	l.Unfinished(s, sessionID, u, now)
 	delete(sess.leased, u)
-	delete(l.meters.millisCharged, workerUnit{sess.worker.Name, u}) // it has nothing to deliver
-	if isDiscarded {                                                // the time is spent, but an edit says nothing about the worker or the samples
+	if isDiscarded { // the time is spent, but an edit says nothing about the worker or the samples
 		l.schedule.Returned(u, sess.worker.Name, now)
 		return nil, true
 	}

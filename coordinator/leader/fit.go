@@ -43,13 +43,6 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 
 		choices := s.worker.Settings[spec.Generator]
 		err := cmp.Or(choices.Allow(spec.Generator, spec.Settings), spec.SettingsFor.AllowedBy(choices, spec.Generator))
-		canVarySettings := s.worker.SettingsFor
-		if err == nil && len(spec.SettingsFor) > 0 && !canVarySettings {
-			err = invalid.Errorf("settings_for",
-				"the workers with generator %s run a release that cannot vary settings", spec.Generator).
-				WithRemedy("upgrade them")
-		}
-
 		if err == nil {
 			return nil
 		}
@@ -168,9 +161,6 @@ func (l *Leader) checkFit(s *state.State, name string) *loop.Error {
 // campaigns.
 func (l *Leader) countOutputs(s *state.State, w *loop.Worker, delta int) {
 	for _, g := range w.Generators {
-		// This is read only while no worker has the generator, so the last one to leave has set it.
-		l.lastWorkers[g.Name] = w
-
 		outputs := strings.Join(w.Outputs[g.Name], " ")
 		counts := l.sessionsByOutputs[g.Name]
 		if counts == nil {

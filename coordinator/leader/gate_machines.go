@@ -102,16 +102,15 @@ func GateHolds(s *state.State) []state.Hold {
 	})
 }
 
-// WithdrawPassed returns the command that withdraws samples that a held gate machine passed. version is the cluster's
-// encoding version.
-func WithdrawPassed(h state.Hold, rows []loop.KeptSample, version int) *state.Revoke {
+// WithdrawPassed returns the command that withdraws samples that a held gate machine passed.
+func WithdrawPassed(h state.Hold, rows []loop.KeptSample) *state.Revoke {
 	c := &state.Revoke{
 		Author: state.SystemAuthor,
 		Reason: "gate machine " + h.Worker + " is held: " + h.Reason,
 		Revise: true,
 	}
 	for i := range rows {
-		c.Samples = append(c.Samples, state.NewRevokedSample(&rows[i], version))
+		c.Samples = append(c.Samples, state.NewRevokedSample(&rows[i]))
 	}
 	return c
 }

@@ -77,8 +77,6 @@ type Leader struct {
 	steps map[string]stepStatus
 	// keptRejections counts each campaign's kept rejected samples, including those whose commit is in flight.
 	keptRejections map[string]state.Kept
-	// lastWorkers holds, by generator, the worker that last joined or left.
-	lastWorkers map[string]*loop.Worker
 	// sessionsByOutputs counts sessions by generator and declared output files. unfitReasons holds, by campaign, why
 	// its generator cannot serve it.
 	sessionsByOutputs map[string]map[string]int
@@ -130,7 +128,6 @@ func New(o Options) *Leader {
 		failures:          make(map[string]failure),
 		steps:             make(map[string]stepStatus),
 		keptRejections:    make(map[string]state.Kept),
-		lastWorkers:       make(map[string]*loop.Worker),
 		sessionsByOutputs: make(map[string]map[string]int),
 		unfitReasons:      make(map[string]string),
 		loggedDeadlines:   make(map[string]DeadlineState),

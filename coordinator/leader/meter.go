@@ -19,9 +19,8 @@ import (
 // that is sent twice is not charged twice.
 //
 // A worker process keeps a meter for each campaign, so a new leader needs no record of the deliveries that were
-// charged. The term has a meter of its own, for the usage of gates and for workers of older builds, whose deliveries
-// carry no reading. Usage is what a generator or gate consumes besides time, such as tokens. Micros are millionths of
-// the campaign's currency.
+// charged. The term has a meter of its own, for the usage of gates. Usage is what a generator or gate consumes besides
+// time, such as tokens. Micros are millionths of the campaign's currency.
 type meters struct {
 	byKey map[meterKey]*meter
 	// unreported holds each campaign's milliseconds that are not yet in state.
@@ -30,19 +29,6 @@ type meters struct {
 	unreportedUsage map[string]int64
 	// exhausted marks the campaigns whose budget is exhausted.
 	exhausted map[string]bool
-
-	// The rest is only for deliveries without a reading, and keeps a redelivery from being charged twice.
-
-	// millisCharged holds the milliseconds that were charged for each unit.
-	millisCharged map[workerUnit]int64
-	// durationAtUsageCharge has the units whose usage was charged. A unit with another duration was generated again.
-	durationAtUsageCharge map[workerUnit]int64
-}
-
-// workerUnit is a unit at a worker.
-type workerUnit struct {
-	worker string
-	unit   loop.Unit
 }
 
 // meterKey identifies a meter: source is the ID of a worker process or, for the term's own meter, Options.Run.
@@ -54,12 +40,10 @@ type meter struct{ current, replicated state.Meter }
 
 func newMeters() meters {
 	return meters{
-		byKey:                 map[meterKey]*meter{},
-		unreported:            map[string]int64{},
-		exhausted:             map[string]bool{},
-		millisCharged:         map[workerUnit]int64{},
-		unreportedUsage:       map[string]int64{},
-		durationAtUsageCharge: map[workerUnit]int64{},
+		byKey:           map[meterKey]*meter{},
+		unreported:      map[string]int64{},
+		exhausted:       map[string]bool{},
+		unreportedUsage: map[string]int64{},
 	}
 }
 
@@ -74,10 +58,13 @@ func (l *Leader) meter(s *state.State, key meterKey) *meter {
 
 // RecordMeter raises a worker's meter to a reading, which may be nil, repeated or out of date.
 func (l *Leader) RecordMeter(s *state.State, r *loop.Meter) {
-	if r == nil || fault.Planted("charge each delivery in every term") {
+	if r == nil {
 		return
 	}
 	key := meterKey{r.Process, r.Campaign}
+	if fault.Planted("charge each delivery in every term") {
+		key.source += l.options.Run
+	}
 	current := l.meter(s, key).current
 	l.addUsage(s, key, state.Increase(current.Usage, r.Usage))
 	l.addTime(s, key, r.Millis-int64(current.Millis), max(0, r.Loading-int64(current.Loading)))
@@ -95,38 +82,6 @@ func (l *Leader) addTime(s *state.State, key meterKey, millis, loading int64) {
 	l.updateAllowance(s, key.campaign)
 }
 
-// chargeDelivery meters a delivery. One without a reading is charged once in each term that receives it.
-func (l *Leader) chargeDelivery(s *state.State, d *Delivery) {
-	if d.Meter != nil && !fault.Planted("charge each delivery in every term") {
-		l.RecordMeter(s, d.Meter)
-		return
-	}
-
-	// The worker is of an older build, so the term's meter takes its time and usage.
-	key := workerUnit{d.Worker, d.Unit}
-	l.chargeTermMeter(s, key, d.Millis, d.Loading)
-
-	// A unit that was generated again has another duration, and its usage is charged again.
-	millis, seen := l.meters.durationAtUsageCharge[key]
-	isRedelivery := seen && millis == d.Millis
-	if len(d.Usage) > 0 && !isRedelivery {
-		l.meters.durationAtUsageCharge[key] = d.Millis
-		l.RecordUsage(s, d.Unit.Campaign, d.Usage)
-	}
-}
-
-// maxCharge caps the charge for a unit, in milliseconds, because a worker's clock is not trusted.
-const maxCharge = int64(7 * 24 * time.Hour / time.Millisecond)
-
-// chargeTermMeter adds a unit's generation and load time to the term's meter. A unit that is charged again pays only
-// the difference.
-func (l *Leader) chargeTermMeter(s *state.State, key workerUnit, millis, loading int64) {
-	loading = min(loading, maxCharge)
-	increase := max(0, min(millis, maxCharge)+loading-l.meters.millisCharged[key])
-	l.meters.millisCharged[key] += increase
-	l.addTime(s, meterKey{l.options.Run, key.unit.Campaign}, increase, loading)
-}
-
 // chargeUndelivered charges a unit that ends without a delivery for the time since it was leased, up to its
 // reservation. An expired lease has no reservation any more and is charged in full: it hung all that time. The estimate
 // advances the worker's own meter, so if the worker reports the unit after all, it pays only the difference: after an
@@ -142,11 +97,7 @@ func (l *Leader) chargeUndelivered(s *state.State, sess *session, u loop.Unit, n
 		elapsed = min(elapsed, reserved)
 	}
 
-	if sess.worker.Metered {
-		l.addTime(s, meterKey{sess.worker.Process, u.Campaign}, elapsed, 0)
-	} else {
-		l.chargeTermMeter(s, workerUnit{sess.worker.Name, u}, elapsed, 0)
-	}
+	l.addTime(s, meterKey{sess.worker.Process, u.Campaign}, elapsed, 0)
 }
 
 // maxReadings bounds the readings of one command. The others stay pending.
@@ -155,15 +106,10 @@ const maxReadings = 4096
 // PendingMeters returns the readings that no commit has carried: those of failed units and wasted work. The caller
 // calls it every few seconds, replicates the readings, and then calls Accounted.
 //
-// It also does the periodic work that no event triggers: it forgets old charges, updates each campaign's backpressure,
-// idle timer and rate limit, half-opens circuit breakers, and logs endangered deadlines.
+// It also does the periodic work that no event triggers: it updates each campaign's backpressure, idle timer and rate
+// limit, half-opens circuit breakers, and logs endangered deadlines.
 func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
 	readings := l.takeReadings(s, maps.Keys(l.meters.byKey))
-
-	// Forget the charges for units that have no open index left.
-	isSettled := func(key workerUnit, _ int64) bool { return s.ClassifyUnit(key.unit).Fresh == 0 }
-	maps.DeleteFunc(l.meters.millisCharged, isSettled)
-	maps.DeleteFunc(l.meters.durationAtUsageCharge, isSettled)
 
 	for _, info := range l.campaignInfos {
 		l.throttle(s, info) // the gates' throughput may have become known
@@ -178,14 +124,9 @@ func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
 	return readings
 }
 
-// takeReadings returns the readings of the given meters that are not yet in state; none until all nodes support them
-// (C25). It deletes the meters that have nothing new.
+// takeReadings returns the readings of the given meters that are not yet in state. It deletes
+// the meters that have nothing new.
 func (l *Leader) takeReadings(s *state.State, keys iter.Seq[meterKey]) (out []state.Meter) {
-	const versionWithMeters = 2
-	if s.Version() < versionWithMeters {
-		return nil
-	}
-
 	for key := range keys {
 		m := l.meters.byKey[key]
 		if m == nil {
@@ -203,9 +144,6 @@ func (l *Leader) takeReadings(s *state.State, keys iter.Seq[meterKey]) (out []st
 		reading.Campaign = key.campaign
 		timeCost := toMicros(spec.Price.Of(float64(reading.Millis)))
 		reading.Micros = min(uint64(timeCost)+reading.UsageMicros, state.MaxMicros)
-		if s.Version() < state.Halting { // the encoding version that added Loading
-			reading.Loading = 0
-		}
 		out = append(out, reading)
 	}
 

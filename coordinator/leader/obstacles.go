@@ -37,60 +37,6 @@ type Obstacles struct {
 	HasWorker bool
 }
 
-// workerFeature is a feature that some components need, and that workers of older releases lack.
-type workerFeature struct {
-	supportedBy func(*loop.Worker) bool
-	neededBy    func(*place) bool
-	// problem is the obstacle if no worker supports the feature.
-	problem string
-}
-
-// workerFeatures lists those features. A tilt shifts a round's mixture towards the scenarios that score well.
-var workerFeatures = []workerFeature{
-	{
-		supportedBy: func(w *loop.Worker) bool { return w.Tilts },
-		neededBy:    func(p *place) bool { return p.run.Tilted },
-		problem:     "its round is tilted by sample scores, and all workers that have its generator run a release that cannot draw tilts (upgrade them)",
-	},
-	{
-		supportedBy: func(w *loop.Worker) bool { return w.Shapes },
-		neededBy:    func(p *place) bool { return p.run.Shaped },
-		problem:     "its round is tilted inside numeric bins, and all workers that have its generator run a release that cannot draw such tilts (upgrade them)",
-	},
-	{
-		supportedBy: func(w *loop.Worker) bool { return w.Assets },
-		neededBy:    func(p *place) bool { return p.run.Assets },
-		problem:     "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)",
-	},
-	{
-		supportedBy: func(w *loop.Worker) bool { return w.Camera },
-		neededBy:    func(p *place) bool { return p.run.Camera },
-		problem:     "its space has camera or integer factors, and all workers that have its generator run a release without them (upgrade them)",
-	},
-	{
-		supportedBy: func(w *loop.Worker) bool { return w.Kronecker },
-		neededBy:    func(p *place) bool { return p.run.Kronecker },
-		problem: "it draws numeric factors jointly, and all workers that have its generator run a release that cannot " +
-			"(upgrade them, or start a new campaign with draws: separate)",
-	},
-	{
-		supportedBy: func(w *loop.Worker) bool { return w.Blocks },
-		neededBy:    func(p *place) bool { return p.run.Block > 1 },
-		problem:     "its samples come in blocks, and all workers that have its generator run a release without them (upgrade them)",
-	},
-	{
-		supportedBy: func(w *loop.Worker) bool { return w.ExactValues },
-		neededBy:    func(p *place) bool { return p.run.Exact },
-		problem: "it has exact values or submitted scenarios, or draws assets without replacement, and all workers " +
-			"that have its generator run a release without that (upgrade them)",
-	},
-	{
-		supportedBy: func(w *loop.Worker) bool { return w.Usage },
-		neededBy:    func(p *place) bool { return p.run.Usage },
-		problem:     "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)",
-	},
-}
-
 // Obstacles returns a campaign's obstacles.
 func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 	name := campaign.Name
@@ -115,11 +61,6 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 
 	if l.breakerOpen(name) {
 		o.BreakerOpen = lastFailure.problem
-	}
-	for _, feature := range workerFeatures {
-		if o.Incompatible == "" && o.HasWorker && l.outdated(s, campaign, feature) {
-			o.Incompatible = feature.problem
-		}
 	}
 	if others := l.otherVersions(campaign); o.Incompatible == "" && len(others) > 0 {
 		o.Incompatible = fmt.Sprintf("it pins generator %s, and the connected workers have version %s",
@@ -148,21 +89,6 @@ func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
 
 	slices.Sort(versions)
 	return versions
-}
-
-// outdated reports whether a campaign has a round open that needs a feature which no worker of its generator has.
-func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, feature workerFeature) bool {
-	// The places are checked first, because a listing calls this for every campaign, and there may be many workers.
-	needsFeature := func(at schedule.Place) bool { return l.places[at] != nil && feature.neededBy(l.places[at]) }
-	if !slices.ContainsFunc(l.openPlaces(s, campaign.Name), needsFeature) {
-		return false
-	}
-	for _, sess := range l.sessions {
-		if feature.supportedBy(&sess.worker) && hasGenerator(&sess.worker, campaign.Generator) {
-			return false
-		}
-	}
-	return true
 }
 
 // openPlaces returns the components of the campaign's open rounds.
@@ -224,7 +150,7 @@ func (l *Leader) Supplies(visit func(schedule.Place, Supply)) {
 // RetainedEntries counts the entries kept for departed workers and possible redeliveries. The count must not grow over
 // time.
 func (l *Leader) RetainedEntries() (n int) {
-	n = len(l.meters.byKey) + len(l.meters.millisCharged) + len(l.meters.durationAtUsageCharge)
+	n = len(l.meters.byKey)
 	for _, s := range l.sessions {
 		n += len(s.kept)
 	}

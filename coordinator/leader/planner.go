@@ -13,12 +13,11 @@ import (
 	"hone/loop/space"
 )
 
-// Planner computes the budgets of a campaign's successive rounds. A budget also selects the decision procedure, so
-// whatever decides, predicts or measures a round takes its budget from a Planner. It is an immutable value.
+// Planner computes the budgets of a campaign's successive rounds. Whatever decides, predicts or measures a round takes
+// its budget from a Planner, so that they agree. It is an immutable value.
 type Planner struct {
 	campaign *loop.Campaign
 	space    *loop.Space
-	rules    state.Rules
 	day      int
 
 	// lastRound is the number of rounds so far, and decided the sum of their training quotas.
@@ -28,28 +27,19 @@ type Planner struct {
 	recent map[int]*loop.DecidedRound
 	// otherLevelsUntil is the latest of those rounds that had other levels or constraints, or 0.
 	otherLevelsUntil int
-	// firstKroneckerStart is the KroneckerStart of round 1.
-	firstKroneckerStart uint64
 }
 
-// NewPlanner returns the planner of a new campaign, in a cluster whose nodes and workers all run this release.
+// NewPlanner returns the planner of a new campaign.
 func NewPlanner(c *loop.Campaign, s *loop.Space, now time.Time) Planner {
-	p := Planner{campaign: c, space: s, rules: state.RulesOf(state.LatestVersion), day: Day(now)}
-	if c.Draws != loop.DrawsSeparate {
-		p.firstKroneckerStart = 1
-	}
-	return p
+	return Planner{campaign: c, space: s, day: Day(now)}
 }
 
-// PlannerOf returns the planner of a stored campaign. The state does not know the workers, so the leader completes the
-// budget with [Leader.WholeBins] and, in the first round, [Leader.FirstKroneckerStart] and
-// [Leader.SupportsEvenAssets].
+// PlannerOf returns the planner of a stored campaign.
 func PlannerOf(s *state.State, campaign *state.Campaign, now time.Time) Planner {
 	c := campaign.Campaign
 	p := Planner{
 		campaign:  c,
 		space:     s.CampaignSpace(campaign).Space,
-		rules:     s.Rules(c.Name),
 		day:       Day(now),
 		lastRound: campaign.Round,
 		decided:   campaign.Domains[sample.Train].Quota,
@@ -100,12 +90,6 @@ func (p Planner) Next() space.Budget {
 		Block:          c.Block,
 		KroneckerStart: p.kroneckerStart(),
 		EvenAssets:     p.hasEvenAssets(),
-		Revision:       p.rules.Revision,
-		Accumulate:     p.rules.Accumulate,
-		CodedNotes:     p.rules.CodedNotes,
-		KeepZeroShares: p.rules.KeepZeroShares,
-		FollowFailures: p.rules.FollowFailures,
-		ProtectLabels:  p.rules.ProtectLabels,
 	}
 
 	if number <= c.Rounds {
@@ -113,26 +97,29 @@ func (p Planner) Next() space.Budget {
 	} else {
 		b.Train = cmp.Or(c.SamplesPerRound, c.RoundSamples(c.Rounds))
 	}
-	if p.rules.Blocks && space.HasStickyFactor(p.space) {
+	if space.HasStickyFactor(p.space) {
 		b.Block = cmp.Or(c.Block, 1)
 	}
-	if c.FollowDeployment && b.Accumulate {
+	if c.FollowDeployment {
 		b.Forget = true
 		b.TiltsByLikeness = c.TiltBy == loop.LikenessGate
 	}
-	if factor := p.space.Factor(c.QuotaBy); factor >= 0 && p.rules.BalanceQuotas {
+	if factor := p.space.Factor(c.QuotaBy); factor >= 0 {
 		b.Deficits = p.deficits(len(p.space.Factors[factor].Levels))
 		// A gate's score steers how samples look, so the classes keep the shares that a make list would give them.
 		b.TargetQuotas = c.TiltBy != ""
 	}
-	return b
+	return b.WithCurrentRules()
 }
 
 // kroneckerStart continues the sequence of the last round, so that a campaign draws as its first round did.
 func (p Planner) kroneckerStart() uint64 {
 	last := p.recent[p.lastRound]
+	if last == nil && p.campaign.Draws == loop.DrawsSeparate {
+		return 0
+	}
 	if last == nil {
-		return p.firstKroneckerStart
+		return 1
 	}
 	if start := last.BudgetOf(p.campaign).KroneckerStart; start > 0 {
 		return start + space.TrainingBlocks(&last.Round)
@@ -145,7 +132,7 @@ func (p Planner) hasEvenAssets() bool {
 	if last := p.recent[p.lastRound]; last != nil {
 		return last.BudgetOf(p.campaign).EvenAssets
 	}
-	return p.space.Assets != nil && p.rules.Revision >= space.RecordedSignals && p.campaign.Draws != loop.DrawsSeparate
+	return p.space.Assets != nil && p.campaign.Draws != loop.DrawsSeparate
 }
 
 // deficits returns what each level of quota_by is still due, so that its count is exact over the campaign (C6). It

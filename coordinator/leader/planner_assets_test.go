@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"hone/coordinator/state"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/space"
@@ -136,15 +135,14 @@ func TestABegunCampaignKeepsItsIndependentAssetsC25(t *testing.T) {
 	}
 }
 
-func TestEvenAssetsFollowTheLastWorkerAfterAFailoverC25(t *testing.T) {
-	s := state.New("cluster")
-	s.Apply(state.Entry{At: 1, Commands: []state.Command{{RaiseVersion: &state.RaiseVersion{To: state.EvenAssets}}}})
-	for i, isCurrent := range []bool{false, true, false} {
-		registration := s.Registration(&loop.Worker{ExactValues: isCurrent}, loop.Generator{Name: "g", Version: "1"})
-		s.Apply(state.Entry{At: 1, Commands: []state.Command{{RegisterGenerator: registration}}})
+// I4, C25: a leader of version 0.7 would decide by its oldest rules without the flags.
+func TestACampaignOfAnEarlyReleaseAdoptsTheCurrentRules(t *testing.T) {
+	planner := NewPlanner(&loop.Campaign{Samples: 8, Rounds: 2}, spaceOfDocuments(t, 4, ""), time.Now())
 
-		if got := New(Options{}).SupportsEvenAssets(s, &loop.Campaign{Name: "c", Generator: "g"}); got != isCurrent {
-			t.Errorf("after worker %d: %v", i, got)
-		}
+	b := planner.After(&loop.Round{Number: 1}, space.Budget{}).Next()
+
+	hasFlags := b.Accumulate && b.CodedNotes && b.KeepZeroShares && b.FollowFailures && b.ProtectLabels
+	if b.Revision != space.CurrentRevision || !hasFlags || b.KroneckerStart != 0 {
+		t.Errorf("got %+v, want the current rules and the first round's separate draws", b)
 	}
 }

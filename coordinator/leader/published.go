@@ -45,13 +45,6 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 		if earlier.Samples > 0 && earlier.LastRound() >= s.DatasetStart(campaign, round.Decided.Round.Number) {
 			hasSamples[sample.Train] = true
 		}
-
-		if s.Version() < state.Halting {
-			// Clients from before that encoding version wait for a dataset version from every round, and take an empty
-			// one to mean that there are no samples.
-			hasSamples[sample.Train] = true
-			hasSamples[sample.Evaluation] = true
-		}
 	}
 
 	for _, set := range DatasetsOf(campaign) {

@@ -58,7 +58,7 @@ func (rounds Repetition) Decide(s *loop.Space, p *decide.Policy, b space.Budget,
 		Strategy:      p.Strategy,
 		Base:          last.Base,
 		Target:        last.Target,
-		Tilt:          restartedTilt(last.Tilt, b.WholeBins, c.TiltBy != ""),
+		Tilt:          restartedTilt(last.Tilt, c.TiltBy != ""),
 		Block:         space.BlockSize(s, &b),
 		Components:    components,
 		Step:          1,
@@ -143,24 +143,19 @@ func assignQuotas(components []space.Component, samples uint64) {
 
 // restartedTilt returns a copy of a tilt, which may be nil. If it adapts to other scores, its steps are large again,
 // and it draws every level: one without samples would get no scores, and could never return.
-func restartedTilt(tilt *space.Tilt, wholeBins, adapts bool) *space.Tilt {
+func restartedTilt(tilt *space.Tilt, adapts bool) *space.Tilt {
 	if tilt == nil {
 		return nil
 	}
 	t := *tilt
-	if adapts {
-		t.Steps = min(t.Steps, 1)
+	t.Factors = slices.Clone(t.Factors)
+	if !adapts {
+		return &t
 	}
 
-	t.Factors = slices.Clone(t.Factors)
+	t.Steps = min(t.Steps, 1)
 	for i := range t.Factors {
-		f := &t.Factors[i]
-		if wholeBins {
-			f.Shape = nil
-		}
-		if adapts {
-			f.Odds = lists.Map(f.Odds, withExploration)
-		}
+		t.Factors[i].Odds = lists.Map(t.Factors[i].Odds, withExploration)
 	}
 	return &t
 }

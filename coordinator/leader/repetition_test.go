@@ -42,8 +42,8 @@ func TestARepetitionKeepsABoostThatHasEnded(t *testing.T) {
 func TestOnlyARepetitionThatAdaptsDrawsEmptiedLevelsAgain(t *testing.T) {
 	learned := &space.Tilt{Steps: 7, Factors: []space.TiltedFactor{{Odds: [][]float64{{2, 0.0001}}}}}
 
-	adapting := restartedTilt(learned, false /* wholeBins */, true /* adapts */)
-	kept := restartedTilt(learned, false /* wholeBins */, false /* adapts */)
+	adapting := restartedTilt(learned, true /* adapts */)
+	kept := restartedTilt(learned, false /* adapts */)
 
 	if adapting.Factors[0].Odds[0][1] != 0.2 || kept.Factors[0].Odds[0][1] != 0.0001 {
 		t.Errorf("got %+v and %+v", adapting, kept)

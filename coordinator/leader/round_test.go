@@ -61,8 +61,10 @@ func (q quotaCampaign) counts(t *testing.T) []float64 {
 	var previous *loop.Round
 	planner := NewPlanner(c, s, time.Time{})
 	for number := 1; number <= c.Rounds; number++ {
-		planner.rules.BalanceQuotas = number > q.unbalancedRounds
 		budget := planner.Next()
+		if number <= q.unbalancedRounds { // as an early release decided them
+			budget.Deficits = nil
+		}
 		budget.Pins = q.pins
 		round, err := arms.Decide(s, previous, nil, budget, 1)
 		if err != nil {

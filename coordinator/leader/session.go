@@ -201,8 +201,6 @@ func (l *Leader) recordLeases(sess *session, leases []loop.Lease, now time.Time)
 				"unit", lease.Unit.ID(), "worker", sess.worker.Name, "late", straggler)
 		}
 
-		delete(l.meters.millisCharged, workerUnit{sess.worker.Name, lease.Unit}) // regenerating it is charged anew
-
 		// Consecutive leases usually share a place, which is then checked once.
 		if next := schedule.PlaceOf(lease.Unit); next != lastPlace {
 			lastPlace = next

@@ -124,7 +124,7 @@ func resultsIn(t *testing.T, s *loop.Space, random *rand.Rand) *loop.Evidence {
 func budgetOfRound(number int) space.Budget {
 	return space.Budget{
 		Campaign: "c", Number: number, Train: 2000, QuotaBy: "part", Evaluation: space.EvaluationPlan{Mixture: 20, Probe: 20},
-		Revision: space.RecordedSignals, Accumulate: true, KeepZeroShares: true, FollowFailures: true, KroneckerStart: 1,
+		KroneckerStart: 1,
 	}
 }
 

@@ -221,8 +221,7 @@ func (l *Leader) scanPlace(
 		block := space.BlockOf(decided, component)
 		definition, _ := s.Definition(campaign.Name, decided.Number)
 
-		// The template lists what a worker must support. Rules change the settings for some samples, and Own summarises
-		// them for this component. Shaped rounds are tilted within numeric bins. Usage is priced, so must be reported.
+		// Rules change the settings for some samples, and Own summarises them for this component.
 		p = &place{run: schedule.Run{
 			Place:     at,
 			Generator: campaign.Generator,
@@ -230,20 +229,10 @@ func (l *Leader) scanPlace(
 			Settings:  campaign.Settings,
 			Rules:     definition.SettingsFor,
 			Own:       definition.SettingsFor.Within(campaign.Settings, component),
-			Tilted:    decided.Tilted(),
-			Shaped:    space.Shaped(decided),
-			Kronecker: space.UsesKronecker(decided),
-			Exact:     space.HasChosenScenarios(decided) || decided.AssetDraws != nil,
-			Usage:     campaign.Price.PerMillion != nil,
 			UnitSize:  wholeBlocks(campaign.UnitSize, block),
 			Adaptive:  l.campaignInfos[campaign.Name].hasAdaptiveUnits,
 			Block:     block,
 		}}
-		if v, ok := s.Space(campaign.Space, decided.SpaceVersion); ok {
-			p.run.Assets = v.Space.Assets != nil
-			isInteger := func(f loop.Factor) bool { return f.Integer }
-			p.run.Camera = space.HasCamera(v.Space) || slices.ContainsFunc(v.Space.Factors, isInteger)
-		}
 
 		if inherit && !fault.Planted("lease below reserved too early") {
 			p.offered = progress.Reserved

@@ -8,7 +8,7 @@ import (
 	"hone/loop"
 )
 
-// RecordUsage meters usage that is reported once: that of the gates, or of a failed unit of a worker without meters.
+// RecordUsage meters usage that is reported once: that of the gates, or of a returned unit that no meter has.
 func (l *Leader) RecordUsage(s *state.State, campaign string, used loop.Usage) {
 	l.addUsage(s, meterKey{l.options.Run, campaign}, used)
 	l.updateAllowance(s, campaign)
@@ -17,7 +17,7 @@ func (l *Leader) RecordUsage(s *state.State, campaign string, used loop.Usage) {
 // addUsage advances a meter's usage.
 func (l *Leader) addUsage(s *state.State, key meterKey, used loop.Usage) {
 	spec, ok := s.CampaignSpec(key.campaign)
-	if !ok || len(used) == 0 || s.Version() < state.Usage {
+	if !ok || len(used) == 0 {
 		return
 	}
 	m := &l.meter(s, key).current

@@ -32,14 +32,12 @@ func WithRequests(ctx context.Context, requests []context.Context) context.Conte
 	return context.WithValue(ctx, batchKey{}, requests)
 }
 
-// ShouldAudit reports whether a context has a request, and all nodes can read the audit log (C25).
-func (n *Node) ShouldAudit(ctx context.Context) bool {
-	return ctx.Value(requestKey{}) != nil && n.EncodingVersion() >= state.Authenticating
-}
+// ShouldAudit reports whether a context has a request.
+func ShouldAudit(ctx context.Context) bool { return ctx.Value(requestKey{}) != nil }
 
 // attribute adds the context's request to a command. It skips checkpoints, which change nothing.
 func (n *Node) attribute(ctx context.Context, c *state.Command) {
-	if c.Checkpoint == nil && n.ShouldAudit(ctx) {
+	if c.Checkpoint == nil && ShouldAudit(ctx) {
 		describe := ctx.Value(requestKey{}).(func() state.Request)
 		request := describe()
 		fallback := request.Author

@@ -20,7 +20,8 @@ import (
 // the last node is back. A node that is then downgraded stops without affecting the others.
 func TestRollingUpgrade(t *testing.T) {
 	long.Medium(t)
-	understands := map[string]int{"n1": 1, "n2": 1, "n3": 1}
+	const previous, latest = state.MinimumVersion, state.LatestVersion
+	understands := map[string]int{"n1": previous, "n2": previous, "n3": previous}
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		c.Options = func(o *replica.Options) { o.MaxVersion = understands[o.Name] }
 		c.Grow(3)
@@ -58,38 +59,38 @@ func TestRollingUpgrade(t *testing.T) {
 			return c.Start(name)
 		}
 		for i, name := range []string{"n3", "n2", "n1"} {
-			if got := versions(); !slices.Equal(got, []int{1, 1, 1}) {
+			if got := versions(); !slices.Equal(got, []int{previous, previous, previous}) {
 				t.Errorf("versions %v after %d of 3 nodes were upgraded", got, i)
 			}
 
-			newer := state.Command{Account: &state.Account{Meters: []state.Meter{{Connection: "1", Campaign: "none", Millis: 1}}}}
-			if _, err := c.AwaitLeader("").Propose(t.Context(), newer); err == nil {
-				t.Errorf("what version 2 alone has is written after %d of 3 nodes were upgraded", i)
+			newer := state.Command{Import: &state.Import{PrivateTo: "ann"}}
+			if _, err := c.AwaitLeader("").Propose(t.Context(), newer); !errors.Is(err, loop.ErrConflict) {
+				t.Errorf("a command of the latest version after %d of 3 nodes were upgraded: %v", i, err)
 			}
 
-			m := restart(name, 2)
+			m := restart(name, latest)
 			c.Await("the cluster to know that "+name+" is new", func() bool {
 				ok := false
 				leader := c.Leader()
 				if leader == nil {
 					return false
 				}
-				leader.View(func(s *state.State) { known, _ := s.Node(name); ok = known.Version == 2 })
+				leader.View(func(s *state.State) { known, _ := s.Node(name); ok = known.Version == latest })
 				return ok && m.Raft().AppliedIndex() >= leader.Raft().AppliedIndex()-1
 			})
 
 			replicatest.AdvanceClock(5 * time.Second) // for who would raise too early
 
 			// A command that needs the later version is rejected, with the nodes that it waits for.
-			_, err := c.Leader().Propose(ctx, state.Command{Account: &state.Account{Meters: []state.Meter{{Connection: "x", Campaign: "c", Millis: 1}}}})
+			_, err := c.Leader().Propose(ctx, newer)
 			for other, version := range understands {
 				refusal, ok := errors.AsType[*loop.Error](err)
-				if name != "n1" && (!ok || !errors.Is(err, loop.ErrConflict) || strings.Contains(refusal.Problem, other) != (version == 1)) {
+				if name != "n1" && (!ok || !errors.Is(err, loop.ErrConflict) || strings.Contains(refusal.Problem, other) != (version == previous)) {
 					t.Errorf("%v are upgraded: %v", understands, err)
 				}
 			}
 		}
-		c.Await("version 2", func() bool { return slices.Equal(versions(), []int{2, 2, 2}) })
+		c.Await("the latest version", func() bool { return slices.Equal(versions(), []int{latest, latest, latest}) })
 		replicatest.AdvanceClock(time.Second)
 		end()
 		load.Wait()
@@ -106,14 +107,14 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 
 		back := c.Follower().Name()
-		old := restart(back, 1)
+		old := restart(back, previous)
 		// It learns of it from its own log or from the others, whichever is faster.
 		if err := <-old.Done; !errors.As(err, new(*state.VersionError)) && !errors.Is(err, loop.ErrConflict) {
 			t.Errorf("%s on the old build: %v", back, err)
 		}
 		old.Done <- nil
 		c.Put(1_000_000)
-		restart(back, 2)
+		restart(back, latest)
 		c.AwaitConverged()
 	})
 }

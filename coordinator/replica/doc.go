@@ -39,7 +39,7 @@
 //
 // # Versions and clocks
 //
-// Log entries and snapshots use the oldest encoding version that supports their content. The leader activates a later
+// Log entries and snapshots use an encoding version that all nodes support. The leader activates a later
 // version automatically once every node has reported support for it. Until then, commands that need it are rejected
 // with the names of the nodes to upgrade. A node stops if it meets an unsupported version, or if its snapshot is
 // corrupt or belongs to another cluster.

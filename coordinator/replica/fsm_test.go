@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -51,10 +52,10 @@ func applyTo(t *testing.T, m *machine, commands ...state.Command) any {
 // refused: the state stays as it was, and the node stops instead of going on with
 // entries that follow another one (C23, C25).
 func TestSnapshotRefused(t *testing.T) {
-	_, good, _ := applied(t, "ours", 2, 3)
-	_, theirs, _ := applied(t, "theirs", 2, 3)
-	raised, _, _ := applied(t, "ours", 2, 0)
-	if e, ok := applyTo(t, raised, state.Command{RaiseVersion: &state.RaiseVersion{To: 2}}).([]state.Event); !ok || e[0] != (state.VersionRaised{Version: 2}) {
+	_, good, _ := applied(t, "ours", state.LatestVersion, 3)
+	_, theirs, _ := applied(t, "theirs", state.LatestVersion, 3)
+	raised, _, _ := applied(t, "ours", state.LatestVersion, 0)
+	if e, ok := applyTo(t, raised, state.Command{RaiseVersion: &state.RaiseVersion{To: state.LatestVersion}}).([]state.Event); !ok || e[0] != (state.VersionRaised{Version: state.LatestVersion}) {
 		t.Fatal(e)
 	}
 
@@ -79,11 +80,11 @@ func TestSnapshotRefused(t *testing.T) {
 		"nothing":           {nil, []string{"damaged"}},
 		"something after":   {append(slices.Clone(good), '\n'), []string{"damaged"}},
 		"another cluster":   {theirs, []string{"cluster theirs", "cluster ours", "empty --data"}},
-		"a newer version":   {[]byte(newer.String()), []string{"version 2", "up to 1", "newer build"}},
+		"a newer version":   {[]byte(newer.String()), []string{fmt.Sprint("version ", state.LatestVersion), fmt.Sprint("up to ", state.MinimumVersion), "newer build"}},
 		"a version of none": {append([]byte("hone state\n\x00"), good[12:]...), []string{"version 0"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m, _, stops := applied(t, "ours", 1, 2)
+			m, _, stops := applied(t, "ours", state.MinimumVersion, 2)
 			before := m.state.Digest()
 			err := m.Restore(io.NopCloser(bytes.NewReader(c.snapshot)))
 			if err == nil || len(*stops) != 1 || !errors.Is(err, (*stops)[0]) {
@@ -111,7 +112,7 @@ func TestSnapshotRefused(t *testing.T) {
 		})
 	}
 
-	m, _, stops := applied(t, "ours", 1, 0)
+	m, _, stops := applied(t, "ours", state.MinimumVersion, 0)
 	if err := m.Restore(io.NopCloser(bytes.NewReader(good))); err != nil || len(*stops) > 0 || len(m.state.Policies()) != 3 {
 		t.Errorf("a good one: %v, %v, %d policies", err, *stops, len(m.state.Policies()))
 	}
@@ -120,10 +121,10 @@ func TestSnapshotRefused(t *testing.T) {
 // C25: a node stops at the raise of a version that it does not understand, before it
 // meets anything written in it.
 func TestRaiseBeyondTheNode(t *testing.T) {
-	m, _, stops := applied(t, "ours", 1, 2)
-	answer := applyTo(t, m, state.Command{RaiseVersion: &state.RaiseVersion{To: 2}})
+	m, _, stops := applied(t, "ours", state.MinimumVersion, 2)
+	answer := applyTo(t, m, state.Command{RaiseVersion: &state.RaiseVersion{To: state.LatestVersion}})
 	var newer *state.VersionError
-	if err, ok := answer.(error); !ok || !errors.As(err, &newer) || *newer != (state.VersionError{What: "cluster", Got: 2, Known: 1}) || len(*stops) != 1 {
+	if err, ok := answer.(error); !ok || !errors.As(err, &newer) || *newer != (state.VersionError{What: "cluster", Got: state.LatestVersion, Known: state.MinimumVersion}) || len(*stops) != 1 {
 		t.Errorf("%v, %v", answer, *stops)
 	}
 }

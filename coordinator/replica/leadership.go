@@ -42,8 +42,7 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 			return err
 		}
 
-		// Register the leader's URL before clients are redirected to it.
-		if err := n.Admit(ctx, n.Cluster(), n.metadata()); err != nil {
+		if err := n.prepareTerm(ctx); err != nil {
 			if errors.Is(err, loop.ErrConflict) {
 				return fmt.Errorf("lead: %w", err)
 			}
@@ -58,6 +57,18 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 			return err
 		}
 	}
+}
+
+// prepareTerm does what must precede serving. After a conflict, this node cannot lead the cluster.
+func (n *Node) prepareTerm(ctx context.Context) error {
+	if err := n.checkPeersUpgraded(ctx); err != nil {
+		return err
+	}
+	// Register the leader's URL before clients are redirected to it.
+	if err := n.Admit(ctx, n.Cluster(), n.metadata()); err != nil {
+		return err
+	}
+	return n.activateMinimum(ctx)
 }
 
 // isLeaderIn reports whether this node leads, and still in the given Raft term.

@@ -57,7 +57,7 @@ type Options struct {
 	// ProposeTimeout is how long a proposal may take before its outcome is
 	// unknown. Default 10 s.
 	ProposeTimeout time.Duration
-	// MaxVersion is the latest encoding version that the node supports; lower it to emulate an older build. Default
+	// MaxVersion is the latest encoding version that the node supports; lower it to emulate the previous release. Default
 	// state.LatestVersion.
 	MaxVersion int
 	// Logger receives the node's log; default discards it.

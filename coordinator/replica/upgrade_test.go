@@ -21,15 +21,15 @@ func TestUpgradeOfOne(t *testing.T) {
 			}
 		}
 
-		n := runWith(t, Options{Dir: dir, MaxVersion: 1})
-		at(n, 1)
+		n := runWith(t, Options{Dir: dir, MaxVersion: state.MinimumVersion})
+		at(n, state.MinimumVersion)
 		n.put(1)
 		n.stop()
 		n = run(t, dir)
 		at(n, state.LatestVersion)
 		before := n.digest()
 		n.stop()
-		old := runWith(t, Options{Dir: dir, MaxVersion: 1})
+		old := runWith(t, Options{Dir: dir, MaxVersion: state.MinimumVersion})
 		if err := <-old.done; !errors.As(err, new(*state.VersionError)) {
 			t.Errorf("an old build: %v", err)
 		}

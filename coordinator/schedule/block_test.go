@@ -7,9 +7,7 @@ import (
 
 func scheduleWithBlocks(o Options, block, unitSize int, samples uint64) *Schedule {
 	s := New(o)
-	worker := maker("a", "H100", "g")
-	worker.Blocks = true
-	s.Join(worker, at(0))
+	s.Join(maker("a", "H100", "g"), at(0))
 
 	r := run("c", 1, 0, samples)
 	r.Block = block
@@ -31,15 +29,6 @@ func TestASlowWorkerStillGetsAWholeBlock(t *testing.T) {
 	s.Staged(first[0].Unit, "a", 16_000, at(16))
 
 	wantIDs(t, s.Next("a", 1, at(16)), "c.1-t0-0-16-16")
-}
-
-// C25: it would draw a scenario for each sample.
-func TestAWorkerThatDoesNotKnowBlocksGetsNone(t *testing.T) {
-	s := scheduleWithBlocks(Options{}, 16, 50, 100)
-
-	s.Join(maker("old", "H100", "g"), at(0))
-
-	wantIDs(t, s.Next("old", 1, at(0)))
 }
 
 func TestARenewedLeaseOutlastsItsFirstDeadline(t *testing.T) {

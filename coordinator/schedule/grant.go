@@ -18,25 +18,16 @@ import (
 func (s *Schedule) Join(w loop.Worker, now time.Time) {
 	s.Leave(w.Name, now) // ends its previous connection, if any
 	joined := &worker{
-		name:          w.Name,
-		hwType:        w.Type,
-		slots:         max(w.Slots, 1),
-		gpusPerSlot:   max(w.GPUsPerSlot, 1),
-		needs:         w.Needs,
-		memory:        w.Memory,
-		settings:      w.Settings,
-		supportsRules: w.SettingsFor,
-		versions:      w.Generators,
-		supportsTilts: w.Tilts,
-		drawsShapes:   w.Shapes,
-		fetchesAssets: w.Assets,
-		hasCamera:     w.Camera,
-		hasKronecker:  w.Kronecker,
-		hasBlocks:     w.Blocks,
-		hasExact:      w.ExactValues,
-		reportsUsage:  w.Usage,
-		slowdown:      1,
-		joinedIndex:   len(s.joined),
+		name:        w.Name,
+		hwType:      w.Type,
+		slots:       max(w.Slots, 1),
+		gpusPerSlot: max(w.GPUsPerSlot, 1),
+		needs:       w.Needs,
+		memory:      w.Memory,
+		settings:    w.Settings,
+		versions:    w.Generators,
+		slowdown:    1,
+		joinedIndex: len(s.joined),
 	}
 	joined.assignments = s.assignments[w.Type]
 	if joined.assignments == nil {

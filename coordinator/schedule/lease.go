@@ -20,18 +20,7 @@ type worker struct {
 	generators []string                // sorted
 	needs      map[string]loop.Need    // batch size and GPU memory, by generator
 	settings   map[string]loop.Choices // the settings that it supports, by generator
-	// supportsRules means that it applies a campaign's rules for settings.
-	supportsRules bool
-	versions      []loop.Generator // its generators with their versions
-	// A worker may lack these features. [Run] says which runs require them.
-	supportsTilts bool // it supports rounds that draw some levels more often
-	drawsShapes   bool // it supports tilts within numeric bins
-	fetchesAssets bool
-	hasCamera     bool
-	hasKronecker  bool
-	hasBlocks     bool
-	hasExact      bool
-	reportsUsage  bool
+	versions   []loop.Generator        // its generators with their versions
 
 	// leaseSet holds its leases.
 	leaseSet
@@ -110,32 +99,14 @@ type lease struct {
 	prev, next, nextSameKey *lease
 }
 
-// supports reports whether the worker supports the track's generator settings, pinned version and tilt.
+// supports reports whether the worker supports the track's generator settings and pinned version.
 func (w *worker) supports(t *track) bool {
 	isPinned := func(g loop.Generator) bool { return g.Name == t.gen.name && g.Version == t.version }
 	if t.version != "" && !slices.ContainsFunc(w.versions, isPinned) {
 		return false
 	}
 
-	rules := t.campaign.rules
-	if len(rules) > 0 {
-		if !w.supportsRules {
-			return false
-		}
-		if err := rules.AllowedBy(w.settings[t.gen.name], t.gen.name); err != nil {
-			return false
-		}
-	}
-
-	lacksFeature := (t.shaped && !w.drawsShapes) ||
-		(t.kronecker && !w.hasKronecker) ||
-		(t.block > 1 && !w.hasBlocks) ||
-		(t.exact && !w.hasExact) ||
-		(t.tilted && !w.supportsTilts) ||
-		(t.needsAssets && !w.fetchesAssets) ||
-		(t.needsCamera && !w.hasCamera) ||
-		(t.needsUsage && !w.reportsUsage)
-	if lacksFeature {
+	if rules := t.campaign.rules; len(rules) > 0 && rules.AllowedBy(w.settings[t.gen.name], t.gen.name) != nil {
 		return false
 	}
 	return len(t.campaign.settings) == 0 || w.settings[t.gen.name].Have(t.campaign.settings)

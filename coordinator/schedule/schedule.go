@@ -57,29 +57,12 @@ type Run struct {
 	// of the run's component, whose throughput is estimated separately.
 	Rules loop.SettingsRules
 	Own   loop.Settings
-	// Tilted means that the round has a tilt, which draws some levels more often: only workers that support tilts are
-	// leased the run.
-	Tilted bool
-	// Shaped means that the tilt also applies within numeric bins: only workers that draw shapes are leased the run.
-	Shaped bool
-	// Kronecker means that the round follows the Kronecker sequence: only workers that know it are leased the run.
-	Kronecker bool
-	// Exact means that the round has exact values or submitted scenarios: only workers that apply them are leased it.
-	Exact bool
-	// Assets means that the samples contain assets: only workers that fetch them are leased the run.
-	Assets bool
-	// Camera means that the space has camera or integer factors. One release added both, so only workers that apply
-	// the camera are leased the run.
-	Camera bool
-	// Usage means that the campaign prices usage: only workers that report it are leased the run.
-	Usage bool
 	// UnitSize is the campaign's, 1..sample.MaxUnit.
 	UnitSize int
 	// Adaptive means that the campaign does not state its unit size. Its first units are then smaller, and units that
 	// have a slow start are larger.
 	Adaptive bool
-	// Block is the number of consecutive indices that share a scenario. Above 1, units are cut only between blocks, and
-	// only workers that know blocks are leased the run.
+	// Block is the number of consecutive indices that share a scenario. Above 1, units are cut only between blocks.
 	Block int
 	// Avoid names the worker whose attempt was rejected, if any.
 	Avoid string
@@ -191,16 +174,9 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 	for _, old := range s.tracks[r.Place] {
 		old.gen = gen
 		old.rateKey = key
-		old.tilted = r.Tilted
-		old.needsAssets = r.Assets
-		old.needsCamera = r.Camera
 		old.unitSize = uint64(min(max(r.UnitSize, 1), sample.MaxUnit))
 		old.adaptive = r.Adaptive
 		old.version = r.Version
-		old.needsUsage = r.Usage
-		old.shaped = r.Shaped
-		old.kronecker = r.Kronecker
-		old.exact = r.Exact
 		old.block = uint64(min(max(r.Block, 1), sample.MaxUnit))
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
@@ -382,14 +358,7 @@ func (s *Schedule) track(p Place, attempt int) *track {
 		t.unitSize = other.unitSize
 		t.adaptive = other.adaptive
 		t.version = other.version
-		t.tilted = other.tilted
-		t.shaped = other.shaped
-		t.kronecker = other.kronecker
-		t.exact = other.exact
 		t.block = other.block
-		t.needsAssets = other.needsAssets
-		t.needsCamera = other.needsCamera
-		t.needsUsage = other.needsUsage
 	}
 	s.tracks[p] = slices.Insert(tracks, i, t)
 	return t

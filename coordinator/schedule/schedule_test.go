@@ -123,13 +123,12 @@ func TestSettingsHaveTheirOwnSpeed(t *testing.T) {
 	wantIDs(t, s.Next("a", 1, at(0)), "final.1-t0-0-50-5") // and not the 50 of a draft's speed
 }
 
-// The components of a campaign whose settings differ by split have their own speeds. A worker of an earlier release would
-// ignore the rules (C25).
+// The components of a campaign whose settings differ by split have their own speeds.
 func TestSettingsBySplitHaveTheirOwnSpeed(t *testing.T) {
 	s := New(Options{UnitTime: 50 * time.Second, NoSpeculation: true})
-	for name, fidelities := range map[string][]string{"a": {"draft", "final"}, "old": {"draft", "final"}, "drafts": {"draft"}} {
+	for name, fidelities := range map[string][]string{"a": {"draft", "final"}, "drafts": {"draft"}} {
 		w := maker(name, "H100", "g")
-		w.Settings, w.SettingsFor = map[string]loop.Choices{"g": {"fidelity": fidelities}}, name != "old"
+		w.Settings = map[string]loop.Choices{"g": {"fidelity": fidelities}}
 		s.Join(w, at(0))
 	}
 
@@ -140,7 +139,6 @@ func TestSettingsBySplitHaveTheirOwnSpeed(t *testing.T) {
 		s.Offer(r, at(0))
 	}
 
-	wantIDs(t, s.Next("old", 9, at(0)))
 	wantIDs(t, s.Next("drafts", 9, at(0)))
 	for _, l := range s.Next("a", 2, at(0)) {
 		s.Staged(l.Unit, "a", map[sample.Domain]int64{sample.Train: 100, sample.Evaluation: 10_000}[l.Unit.Domain]*int64(l.Unit.Count), at(0))
@@ -155,62 +153,19 @@ func TestSettingsBySplitHaveTheirOwnSpeed(t *testing.T) {
 	}
 }
 
-// C25: a worker of an earlier release would ignore a tilt, and make other scenarios under the same names.
-func TestTiltedRoundsGoToWorkersThatDrawTilts(t *testing.T) {
-	s := New(Options{})
-	current, tilted := maker("current", "H100", "g"), run("tilted", 1, 0, 50)
-	current.Tilts, tilted.Tilted = true, true
-	s.Join(maker("old", "H100", "g"), at(0))
-	s.Offer(tilted, at(0))
-	s.Offer(run("plain", 1, 0, 50), at(0))
-	wantIDs(t, s.Next("old", 9, at(0)), "plain.1-t0-0-0-50")
-	s.Join(current, at(0))
-	wantIDs(t, s.Next("current", 9, at(0)), "tilted.1-t0-0-0-25")
-}
-
-// C25: an attempt that the schedule learns of from a worker has the requirements of its place.
+// An attempt that the schedule learns of from a worker has the requirements of its place.
 func TestAnnouncedAttemptKeepsRequirements(t *testing.T) {
 	s := New(Options{})
-	current, tilted := maker("current", "H100", "g"), run("tilted", 1, 0, 50)
-	current.Tilts, tilted.Tilted = true, true
-	current.Holds = []loop.Unit{{Campaign: "tilted", Round: 1, Attempt: 1, Count: 50}}
-	s.Offer(tilted, at(0))
+	pinned := run("pinned", 1, 0, 50)
+	pinned.Version = "2"
+	current := maker("current", "H100", "g")
+	current.Generators[0].Version = "2"
+	current.Holds = []loop.Unit{{Campaign: "pinned", Round: 1, Attempt: 1, Count: 50}}
+	s.Offer(pinned, at(0))
 	s.Join(current, at(0))
 	s.Leave("current", at(1))
-	s.Join(maker("old", "H100", "g"), at(1))
-	wantIDs(t, s.Next("old", 9, at(1)))
-}
-
-// C25: a worker that draws tilts but no shapes would make other values under the same names.
-func TestShapedRoundsGoToWorkersThatDrawShapes(t *testing.T) {
-	s := New(Options{})
-	shaped := run("shaped", 1, 0, 50)
-	shaped.Shaped = true
-	s.Offer(shaped, at(0))
-
-	s.Join(maker("old", "H100", "g"), at(0))
-	wantIDs(t, s.Next("old", 9, at(0)))
-
-	current := maker("current", "H100", "g")
-	current.Shapes = true
-	s.Join(current, at(0))
-	wantIDs(t, s.Next("current", 9, at(0)), "shaped.1-t0-0-0-25")
-}
-
-// C25: a worker of an earlier release would render other values than lineage records.
-func TestExactValuesGoToWorkersThatApplyThem(t *testing.T) {
-	s := New(Options{})
-	exact := run("exact", 1, 0, 50)
-	exact.Exact = true
-	s.Offer(exact, at(0))
-
-	s.Join(maker("old", "H100", "g"), at(0))
-	wantIDs(t, s.Next("old", 9, at(0)))
-
-	current := maker("current", "H100", "g")
-	current.ExactValues = true
-	s.Join(current, at(0))
-	wantIDs(t, s.Next("current", 9, at(0)), "exact.1-t0-0-0-25")
+	s.Join(maker("other", "H100", "g"), at(1))
+	wantIDs(t, s.Next("other", 9, at(1)))
 }
 
 // Within a campaign, the oldest round goes first even if it was offered last, rejected samples go before fresh ones,
@@ -745,30 +700,14 @@ func deadlineOf(s *Schedule, u loop.Unit) time.Time {
 	return time.Time{}
 }
 
-// C25: a worker of an earlier release would deliver the generator's images without the camera.
-func TestCameraRoundsGoToWorkersWithTheCamera(t *testing.T) {
-	s := New(Options{})
-	withCamera := run("camera", 1, 0, 50)
-	withCamera.Camera = true
-	s.Join(maker("old", "H100", "g"), at(0))
-	s.Offer(withCamera, at(0))
-	s.Offer(run("plain", 1, 0, 50), at(0))
-	wantIDs(t, s.Next("old", 9, at(0)), "plain.1-t0-0-0-50")
-
-	current := maker("current", "H100", "g")
-	current.Camera = true
-	s.Join(current, at(0))
-	wantIDs(t, s.Next("current", 9, at(0)), "camera.1-t0-0-0-25")
-}
-
-// C25: an attempt that a worker announces after a failover has no offer of its own.
+// An attempt that a worker announces after a failover has no offer of its own.
 func TestALaterAttemptKeepsTheBlocksOfItsPlace(t *testing.T) {
 	s := New(Options{})
 	at := Place{Campaign: "c", Round: 1}
 	s.Offer(Run{Place: at, Generator: "g", Count: 8, UnitSize: 8, Block: 4}, time.Time{})
 
-	if new(worker).supports(s.track(at, 1)) {
-		t.Error("a worker without blocks may take the second attempt")
+	if got := s.track(at, 1).block; got != 4 {
+		t.Errorf("the second attempt has blocks of %d", got)
 	}
 }
 

@@ -38,17 +38,9 @@ type track struct {
 	gen     *generator
 	rateKey string // key of its rate estimates
 	// version is the generator version that the campaign pins; empty for any.
-	version string
-	// The next fields name features of the round that a worker of an earlier release may lack (C25).
-	tilted      bool // requires a worker that supports tilts, which reweight the distributions of factors
-	shaped      bool // requires a worker that draws the shapes of tilts
-	kronecker   bool // requires a worker that knows the Kronecker sequence
-	exact       bool // requires a worker that applies exact values and submitted scenarios
-	needsAssets bool // requires a worker that fetches assets
-	needsCamera bool // requires a worker that applies the camera
-	needsUsage  bool // requires a worker that reports usage
-	unitSize    uint64
-	adaptive    bool // see [Run.Adaptive]
+	version  string
+	unitSize uint64
+	adaptive bool // see [Run.Adaptive]
 	// block is the number of consecutive indices that one call generates; 0 counts as 1.
 	block uint64
 	// pending, paused (waiting out a retry delay) and inFlight are disjoint. Every pending index lies in a span of some

@@ -71,20 +71,6 @@ func (a *Alert) NeedsAttention(now int64) bool {
 	return a.IsOpen() && (a.Muting == nil || a.Muting.Until <= now)
 }
 
-// ForVersion returns the alert without the fields that an encoding version lacks (C25).
-func (a *Alert) ForVersion(version int) Alert {
-	out := *a
-	if version < MutingAlerts {
-		out.Examples = ""
-		out.HasCurrentRules = false
-		out.UpgradedAt = 0
-		out.Muting = nil
-	}
-	return out
-}
-
-func needsMutingAlerts(a Alert) bool { return a != a.ForVersion(Alerting) }
-
 // IsOpen reports whether the problem lasts.
 func (a *Alert) IsOpen() bool { return a.Until == 0 }
 

@@ -35,7 +35,7 @@ func TestOnlyTheOldestEndedAlertsAreDropped(t *testing.T) {
 }
 
 func TestAnAcknowledgementSurvivesNewFiguresAndASnapshotC49(t *testing.T) {
-	s := atVersion(t, MutingAlerts)
+	s := atVersion(t, MinimumVersion)
 	alert := Alert{Space: "lab", Key: "k", Since: 5}
 	mustApply[Configured](t, s, recordAlerts(alert))
 	mute := func(until int64) Command {

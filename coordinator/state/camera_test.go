@@ -10,7 +10,7 @@ func putCamera(name, owner string) Command {
 }
 
 func TestAStoredCameraSpaceFollowsItsBaseC39(t *testing.T) {
-	s := atVersion(t, Camera)
+	s := atVersion(t, ProtectingLabels)
 	mustApply[SpacePut](t, s, putCamera("lab_camera", "vision"))
 	mustApply[SpacePut](t, s, putPrivateSpace("lab", "speech"))
 	mustApply[SpacePut](t, s, putSpace("lab_camera", "vision")) // an old log replays, and the edit keeps the link

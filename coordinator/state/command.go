@@ -285,10 +285,10 @@ type Meter struct {
 // RegisterGenerator records a generator version announced in a worker's hello. Result: GeneratorRegistered.
 type RegisterGenerator struct {
 	Generator loop.Generator `cbor:"1,keyasint"`
-	// Kronecker, if set, is the worker's [loop.Worker.Kronecker]. It replaces that of the generator's earlier workers.
-	Kronecker *bool `cbor:"2,keyasint,omitempty"`
-	// EvenAssets accompanies Kronecker, and is set if the worker can draw assets without replacement.
-	EvenAssets bool `cbor:"3,keyasint,omitempty"`
+	// Kronecker and EvenAssets say that the worker draws from the Kronecker sequence, and assets without replacement.
+	// Every worker does. The state records them because it must equal that of a node of version 0.7, which reads them.
+	Kronecker  *bool `cbor:"2,keyasint,omitempty"`
+	EvenAssets bool  `cbor:"3,keyasint,omitempty"`
 }
 
 // OpenRound opens a campaign's next round and supersedes the previous one (C3, C15). The command is idempotent. Result:

@@ -195,48 +195,11 @@ func (s *State) registerGenerator(c *RegisterGenerator) Event {
 }
 
 // Registration returns the command that records a generator of a connecting worker, or nil if it would change nothing.
-func (s *State) Registration(w *loop.Worker, g loop.Generator) *RegisterGenerator {
-	kronecker, isRecorded := s.kronecker[g.Name]
-	evenAssets := w.ExactValues && s.version >= EvenAssets
-	switch {
-	case s.version >= WorkerSupport && (!isRecorded || kronecker != w.Kronecker || evenAssets != s.evenAssets[g.Name]):
-		return &RegisterGenerator{Generator: g, Kronecker: new(w.Kronecker), EvenAssets: evenAssets}
-	case !slices.Contains(s.generators[g.Name], g):
-		return &RegisterGenerator{Generator: g}
+func (s *State) Registration(g loop.Generator) *RegisterGenerator {
+	if slices.Contains(s.generators[g.Name], g) {
+		return nil
 	}
-	return nil
-}
-
-// ExpectsKronecker reports whether a generator's next worker is expected to know the Kronecker sequence (C25): whether
-// its last worker did. For a new generator, any other's workers count. A new cluster expects current workers.
-func (s *State) ExpectsKronecker(generator string) bool {
-	if s.generators[generator] == nil {
-		return len(s.generators) == 0 || slices.ContainsFunc(lists.SortedKeys(s.generators), s.ExpectsKronecker)
-	}
-	if kronecker, isRecorded := s.kronecker[generator]; isRecorded {
-		return kronecker
-	}
-
-	// The last worker connected before version WorkerSupport, so only the generator's samples show what it knew.
-	for _, c := range s.campaigns {
-		if c.spec.Generator != generator || len(c.rounds) == 0 {
-			continue
-		}
-		first := c.rounds[0]
-		hasSamples := slices.ContainsFunc(first.components, func(x *component) bool { return x.committed.count > 0 })
-		if hasSamples && first.decided.BudgetOf(c.spec).KroneckerStart > 0 {
-			return true
-		}
-	}
-	return false
-}
-
-// ExpectsEvenAssets is like [State.ExpectsKronecker], for drawing assets without replacement.
-func (s *State) ExpectsEvenAssets(generator string) bool {
-	if s.generators[generator] == nil {
-		return len(s.generators) == 0 || len(s.evenAssets) > 0
-	}
-	return s.evenAssets[generator]
+	return &RegisterGenerator{Generator: g, Kronecker: new(true), EvenAssets: true}
 }
 
 // maxVersionLength bounds the version of a generator or model, in bytes.

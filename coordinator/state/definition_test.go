@@ -161,21 +161,14 @@ func TestAChangedGeneratorNeedsANewVersion(t *testing.T) {
 	wantEqual(t, "the new version", all[1], g)
 }
 
-// C25.
-func TestWorkersFromBeforeAnUpgradeCountAsOldUntilACurrentOneConnects(t *testing.T) {
+// C25: a leader of version 0.7 draws jointly only for generators that are registered with both flags.
+func TestAGeneratorIsRegisteredOnceWithTheFlagsOfVersion07(t *testing.T) {
 	s := New("cluster")
 	g := loop.Generator{Name: "shapes", Version: "1"}
-	current := &loop.Worker{Kronecker: true}
-	wantEqual(t, "in a new cluster", s.ExpectsKronecker("shapes"), true)
 
-	mustApply[GeneratorRegistered](t, s, registerGenerator(g))
-	mustApply[VersionRaised](t, s, raise(WorkerSupport))
-	wantEqual(t, "after the upgrade", s.ExpectsKronecker("shapes"), false)
-	wantEqual(t, "a new generator after the upgrade", s.ExpectsKronecker("new"), false)
+	mustApply[GeneratorRegistered](t, s, Command{RegisterGenerator: s.Registration(g)})
 
-	mustApply[GeneratorRegistered](t, s, Command{RegisterGenerator: s.Registration(current, g)})
 	s = restored(t, s)
-	wantEqual(t, "after a current worker", s.ExpectsKronecker("shapes"), true)
-	wantEqual(t, "a new generator after a current worker", s.ExpectsKronecker("new"), true)
-	wantEqual(t, "the next worker needs a command", s.Registration(current, g) != nil, false)
+	wantEqual(t, "both flags", s.kronecker["shapes"] && s.evenAssets["shapes"], true)
+	wantEqual(t, "the next worker needs a command", s.Registration(g) != nil, false)
 }

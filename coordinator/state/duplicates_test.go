@@ -11,7 +11,7 @@ import (
 func withUncheckedSamples(t *testing.T, maxAttempts int) (*State, Command) {
 	t.Helper()
 	s := withOpenRound(t, 2, maxAttempts)
-	mustApply[VersionRaised](t, s, raise(Deduplicating))
+	mustApply[VersionRaised](t, s, raise(Scoring))
 
 	commit := delivered(unit(0, 2))
 	commit.Commit.Deliveries[0].Fingerprinted = true
@@ -67,7 +67,7 @@ func TestARetriedPassForDuplicatesIsStale(t *testing.T) {
 // C18, C28.
 func TestTheIndexOfDuplicatesReferencesOnlyItsPresentRuns(t *testing.T) {
 	s, pass := withUncheckedSamples(t, 2)
-	mustApply[VersionRaised](t, s, raise(StoredIndex))
+	mustApply[VersionRaised](t, s, raise(MinimumVersion))
 	first := Run{Key: object("parts", 1, "first", 1).Key, Samples: 1}
 	second := Run{Key: object("parts", 1, "second", 2).Key, Samples: 2}
 	addFirst := Command{UpdateIndex: &UpdateIndex{Campaign: "c", Added: &first}}

@@ -50,7 +50,7 @@ func DecodeEntryUpTo(b []byte, version int) (Entry, error) {
 			return Entry{}, fmt.Errorf("decode entry: command %d is not one command", i)
 		}
 	}
-	if needs := e.requiredVersion(); needs > int(b[0]) {
+	if needs := e.requiredVersion(); needs > max(int(b[0]), MinimumVersion) {
 		return Entry{}, fmt.Errorf("decode entry: it is of version %d, but has what only version %d has", b[0], needs)
 	}
 	return e, nil

@@ -6,7 +6,6 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/space"
 )
 
 // armCampaign returns a campaign of one round, with a model line of its own name.
@@ -161,24 +160,8 @@ func TestSeedsThatAreCreatedOneByOneStayOneExperiment(t *testing.T) {
 		[]string{`e of "e": [e.control e-seed2.control e.hone e-seed2.hone]`})
 }
 
-func TestAFurtherSeedKeepsTheRulesOfItsArmsFirstRound(t *testing.T) {
-	s := atVersion(t, RecordingSignals)
-	mustApply[Configured](t, s, planExperiment("a", 2, "hone"))
-	createArms(t, s, 7, "a.control", "a.hone", "b.control", "b.hone")
-	createArms(t, s, 8, "a-seed2.control", "a-seed2.hone")
-
-	mustApply[RoundOpened](t, s, openRound(testRound("a.hone", 1, 4), nil, []uint64{4})) // as an earlier release did
-
-	for campaign, want := range map[string]bool{"a-seed2.hone": false, "b.hone": true} {
-		wantEqual(t, campaign+" accumulates", s.Rules(campaign).Accumulate, want)
-		wantEqual(t, campaign+" follows failures", s.Rules(campaign).FollowFailures, want)
-		wantEqual(t, campaign+" protects labels", s.Rules(campaign).ProtectLabels, want)
-		wantEqual(t, campaign+" has a later revision", s.Rules(campaign).Revision > space.MainEffects, want)
-	}
-}
-
 func TestAnExperimentKeepsTheControlWithWhichItBeganC41(t *testing.T) {
-	s := atVersion(t, OwnControls)
+	s := atVersion(t, MinimumVersion)
 	plan := planExperiment("e", 1, "before", "hone", "control")
 	plan.PutExperiment.Training = &Training{Before: "folder"}
 	mustApply[Configured](t, s, plan)
@@ -199,7 +182,7 @@ func TestOneCopyOfAProjectRunsAnExperimentAtATimeC41(t *testing.T) {
 		command.PutExperiment.Terms = &ExperimentTerms{ID: id, Runner: runner, Run: run, SpaceVersion: 1}
 		return command
 	}
-	s := atVersion(t, FixedTerms)
+	s := atVersion(t, MinimumVersion)
 	mustApply[Configured](t, s, report("running", "a", "laptop", 1))
 	wantRefused(t, s, Conflict, report("running", "b", "colleague", 1))
 	createArms(t, s, 7, "e.control")
@@ -215,7 +198,7 @@ func TestOneCopyOfAProjectRunsAnExperimentAtATimeC41(t *testing.T) {
 }
 
 func TestACampaignKeepsTheDatasetThatItRepeats(t *testing.T) {
-	s := atVersion(t, FixedTerms)
+	s := atVersion(t, MinimumVersion)
 	command := createCampaign(testCampaign("more", 4, 1))
 	command.CreateCampaign.From = &DatasetName{"e.hone", 3}
 
@@ -227,7 +210,7 @@ func TestACampaignKeepsTheDatasetThatItRepeats(t *testing.T) {
 }
 
 func TestLateResultsLeaveAStoredVerdictC41(t *testing.T) {
-	s := atVersion(t, LateResults)
+	s := atVersion(t, MinimumVersion)
 	createArms(t, s, 7, "e.control", "e.hone")
 	trainArms(t, s, "e.control", "e.hone")
 	e, _ := s.Experiment("e")

@@ -100,7 +100,7 @@ func configureSharp(referenceVersion int, falseRejections float64) Command {
 
 // I7.
 func TestNewParametersReferencesOrBudgetsAreAChangeOfGates(t *testing.T) {
-	s := atVersion(t, Calibrating)
+	s := atVersion(t, MinimumVersion)
 
 	for _, step := range []struct {
 		name          string
@@ -133,7 +133,7 @@ func TestInvalidGateSetupsAreRejected(t *testing.T) {
 	absentGate := configureSharp(1, 0)
 	absentGate.ChangeGates.Gates = []string{"blank"}
 
-	wantAllRefused(t, atVersion(t, Calibrating), []badCommand{
+	wantAllRefused(t, atVersion(t, MinimumVersion), []badCommand{
 		{"a budget above 1", Invalid, configureSharp(1, 2)},
 		{"the setup of an absent gate", Invalid, absentGate},
 	})

@@ -14,7 +14,7 @@ import (
 
 // keeping returns a state whose campaign has rounds of two samples, and keeps some of them.
 func keeping(t *testing.T, rounds int) *State {
-	s := atVersion(t, KeepingRounds)
+	s := atVersion(t, MinimumVersion)
 	mustAccept(t, s, extend(200, 100, 1))
 	mustAccept(t, s, keepRounds(rounds))
 	return s

@@ -15,7 +15,7 @@ const dayMicros = int64(24 * time.Hour / time.Microsecond)
 
 // withDays returns a state in which photos has one version of four samples for each day. Each is kept for 30 days.
 func withDays(t *testing.T, days int) *State {
-	s := atVersion(t, QueueingLabels)
+	s := atVersion(t, MinimumVersion)
 	for i := range days {
 		c := importOf("photos", i, fmt.Sprint("day ", i), 4)
 		c.Import.Lifetime = 30 * dayMicros

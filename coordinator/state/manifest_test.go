@@ -8,7 +8,7 @@ import (
 
 func TestADeferredDigestIsRecordedOnceC26(t *testing.T) {
 	s := withOpenRound(t, 2, 1)
-	mustApply[VersionRaised](t, s, raise(DeferredDigests))
+	mustApply[VersionRaised](t, s, raise(MinimumVersion))
 	mustApply[Committed](t, s, delivered(unit(0, 2)))
 	mustApply[Published](t, s, publish(s, "set", 1))
 
@@ -16,7 +16,6 @@ func TestADeferredDigestIsRecordedOnceC26(t *testing.T) {
 	hashed := deferred.Publish.Manifest
 	deferred.Publish.Base = 1
 	deferred.Publish.Manifest = loop.Object{Key: hashed.Key, Rows: hashed.Rows}
-	wantEqual(t, "the required version", deferred.RequiredVersion(), DeferredDigests)
 	mustApply[Published](t, s, deferred)
 	wantEqual(t, "versions without a digest", len(restored(t, s).VersionsAwaitingDigests()), 1)
 

@@ -84,12 +84,6 @@ func TestAPrivateSpaceHidesTheResourcesThatOnlyItUsesC39(t *testing.T) {
 	wantSlice(t, "private resources", privateToVision(t, s), []string{"lab", "c", "photos", "plain", "net", "vision"})
 }
 
-func TestAPrivateSpaceNeedsItsEncodingVersionC39(t *testing.T) {
-	c := putPrivateSpace("lab", "vision")
-
-	wantEqual(t, "required version", c.RequiredVersion(), Privacy)
-}
-
 func TestOmittingTheVisibilityDoesNotMakeAPrivateSpacePublicC39(t *testing.T) {
 	wantRefused(t, withPrivateSpace(t), Conflict, putSpace("lab", "vision"))
 }

@@ -41,7 +41,7 @@ var unrelatedToSamples = []string{
 func TestDeduplicationAgreesWithTheReferenceModel(t *testing.T) {
 	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
-		m := newMachineAt(t, Deduplicating)
+		m := newMachineAt(t, Scoring)
 		m.fingerprints = true
 		actions := m.actionsWithout(unrelatedToSamples...)
 		actions["deduplicate"] = m.proposeDeduplication
@@ -68,7 +68,7 @@ func TestReviewsAgreeWithTheReferenceModel(t *testing.T) {
 func TestAssetsAgreeWithTheReferenceModel(t *testing.T) {
 	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
-		m := newMachineAt(t, AssetCatalogue)
+		m := newMachineAt(t, Scoring)
 
 		t.Repeat(actionSet{
 			"":         m.checkInvariants,

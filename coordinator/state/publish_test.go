@@ -112,7 +112,7 @@ func TestACampaignCannotPublishUnderAnotherCampaignsDatasetNames(t *testing.T) {
 func awaitingAudit(t *testing.T) *State {
 	t.Helper()
 	s, _ := withCommittedSamples(t, 4)
-	mustApply[VersionRaised](t, s, raise(Auditing))
+	mustApply[VersionRaised](t, s, raise(MinimumVersion))
 	return s
 }
 
@@ -155,12 +155,6 @@ func TestAResumedCampaignPublishesWithItsAuditDespiteADelayedWithholdC31(t *test
 	audit := datasetOf(t, restored(t, s), "c", 1).Audit
 	wantEqual(t, "the version has an audit", audit != nil, true)
 	wantEqual(t, "audit", *audit, loop.Audit{Upper: 0.2, Bound: 0.2})
-}
-
-func TestAuditsNeedTheirEncodingVersionC25(t *testing.T) {
-	for _, c := range []Command{publishAudited(awaitingAudit(t), 0.2), withhold()} {
-		wantEqual(t, "required version", c.RequiredVersion(), Auditing)
-	}
 }
 
 func deltaBase(s *State, c *Publish) (base DatasetVersion, number int) {

@@ -319,22 +319,14 @@ type Provenance struct {
 	Gates     string `cbor:"2,keyasint,omitempty"`
 }
 
-// NewProvenance returns the provenance for a command. It is zero if the encoding version does not allow one (C25).
-func NewProvenance(generator, gates string, version int) Provenance {
-	if version < KeepingProvenance {
-		return Provenance{}
-	}
-	return Provenance{generator, gates}
-}
-
-// NewRevokedSample describes a committed sample's row for a command of an encoding version.
-func NewRevokedSample(k *loop.KeptSample, version int) RevokedSample {
+// NewRevokedSample describes a committed sample's row for a command.
+func NewRevokedSample(k *loop.KeptSample) RevokedSample {
 	return RevokedSample{
 		Campaign:   k.Campaign,
 		Name:       k.Name,
 		Reference:  k.Reference,
 		Row:        k.Row,
-		Provenance: NewProvenance(k.Generator, k.Gates, version),
+		Provenance: Provenance{k.Generator, k.Gates},
 	}
 }
 

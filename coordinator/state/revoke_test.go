@@ -51,7 +51,7 @@ func TestARevokeMakesAFinishedCampaignRunAgain(t *testing.T) {
 // C13.
 func TestAVersionKeepsTheProvenanceOfTheAttemptThatItContains(t *testing.T) {
 	s := withOpenRound(t, 1, 3)
-	mustApply[VersionRaised](t, s, raise(KeepingProvenance))
+	mustApply[VersionRaised](t, s, raise(MinimumVersion))
 	revokeWith := func(reference uint64, attempt int, provenance Provenance) {
 		c := revoke(reference, 0, sampleName(0, attempt))
 		c.Revoke.Samples[0].Provenance = provenance
@@ -70,8 +70,4 @@ func TestAVersionKeepsTheProvenanceOfTheAttemptThatItContains(t *testing.T) {
 		wantEqual(t, "provenance", got[0].Provenance, Provenance{"g@1", "format@1"})
 		wantEqual(t, "its samples", Count(got[0].Samples), 1)
 	}
-}
-
-func TestProvenanceIsOmittedUntilAllNodesCanDecodeIt(t *testing.T) {
-	wantEqual(t, "provenance", NewProvenance("g@1", "", KeepingProvenance-1), Provenance{})
 }

@@ -120,7 +120,7 @@ func (a *batchAudit) chooseSecondJudges(s *session, batch *audit.Batch, stagedBy
 	defer p.mu.Unlock()
 
 	p.allowance = min(p.allowance+allowanceShare*float64(stagedBytes), maxAllowance)
-	for _, peer := range p.eligibleFor(j) {
+	for _, peer := range p.eligible(j.gates) {
 		sameVersions := !slices.ContainsFunc(j.gates, func(name string) bool {
 			return peer.Gates[name].Version != s.Gates[name].Version
 		})

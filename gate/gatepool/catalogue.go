@@ -51,18 +51,6 @@ func (p *Pool) CheckGates(names []string) error {
 	return nil
 }
 
-// HasFastFingerprints reports whether all connected machines support loop.Gating.FastFingerprints.
-func (p *Pool) HasFastFingerprints() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, s := range p.sessions {
-		if !s.FastFingerprints {
-			return false
-		}
-	}
-	return true
-}
-
 // Pin is [gate.Stage.Pin] for the gates of the server and of the machines.
 func (p *Pool) Pin(ctx context.Context, space *loop.Space, names []string, setups loop.GateSetups,
 	resolve func(dataset string, version int) (loop.Reference, error),

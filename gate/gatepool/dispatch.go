@@ -12,7 +12,6 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/loop/space"
 )
 
 // This file routes work to judges. A judge is a gate machine, represented by its session, or the server's own stage,
@@ -187,59 +186,6 @@ type judgeResult struct {
 // errNoJudge means that every judge has had the job.
 var errNoJudge = errors.New("no other judge has the gates")
 
-// errOutdated means that the only machines with a job's gates run too old a release for it.
-var errOutdated = errors.New("the round has blocks or exact values, draws assets or numeric factors jointly, " +
-	"is tilted inside numeric bins, follows photographs, has the gate duplicates@3, " +
-	"or was calibrated for another gate version, " +
-	"and the gate machines run a release that cannot judge such rounds (upgrade them)")
-
-// needsNewerParameter reports whether a job names a dataset under a parameter that a machine's gate likeness lacks, or
-// names it without a version and the machine needs one.
-func (j *job) needsNewerParameter(s *session) bool {
-	if len(j.rounds) == 0 || j.rounds[0].Gating == nil {
-		return false
-	}
-	declared := lists.Map(s.Gates[loop.LikenessGate].Parameters, func(p loop.GateParameter) string { return p.Name })
-	for parameter, r := range j.rounds[0].Gating.Setups[loop.LikenessGate].References {
-		if !slices.Contains(declared, parameter) || (r.Version == 0 && !s.Follows) {
-			return true
-		}
-	}
-	return false
-}
-
-// eligibleFor returns the machines that have a job's gates and can judge its rounds (C25). The caller holds the lock.
-func (p *Pool) eligibleFor(j *job) []*session {
-	shaped := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.Shaped(&d.Round) })
-	kronecker := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.UsesKronecker(&d.Round) })
-	hasBlocks := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return d.Round.Block > 1 })
-	exact := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool {
-		return space.HasChosenScenarios(&d.Round) || d.Round.AssetDraws != nil
-	})
-	fast := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool {
-		return d.Gating != nil && d.Gating.FastFingerprints
-	})
-	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool {
-		if j.needsNewerParameter(s) || (fast && !s.FastFingerprints) {
-			return true
-		}
-
-		// Machines of older releases lack these features; see hello.
-		lacksShapes := shaped && !s.Shapes
-		lacksKronecker := kronecker && !s.Kronecker
-		lacksBlocks := hasBlocks && !s.Blocks
-		lacksExact := exact && !s.ExactValues
-		return lacksShapes || lacksKronecker || lacksBlocks || lacksExact || (!s.Rescores && j.needsRescoring(s))
-	})
-}
-
-// hasOutdatedMachine reports whether a machine has a job's gates, but cannot judge its rounds.
-func (p *Pool) hasOutdatedMachine(j *job) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return len(p.eligibleFor(j)) < len(p.eligible(j.gates))
-}
-
 // race returns the first valid result of a job. It starts another judge when one fails or takes too long. The server
 // is the last resort, and only while the campaign has machines: otherwise the caller's queue for the server applies
 // its own limits. secondOpinion, which is set for deliveries that failed on a first judge, waives that condition.
@@ -267,9 +213,6 @@ func (p *Pool) race(ctx context.Context, j *job, history *jobHistory, secondOpin
 				wait.Send(ctx, results, judgeResult{s, judged, err})
 			}()
 		} else if len(running) == 0 {
-			if len(history.tried) == 0 && p.hasOutdatedMachine(j) {
-				return judgeResult{err: errOutdated}
-			}
 			return judgeResult{err: lastErr}
 		}
 
@@ -340,7 +283,7 @@ func (p *Pool) choose(j *job, history *jobHistory) (best *session, timeout time.
 		return busy
 	}
 
-	for _, s := range p.eligibleFor(j) {
+	for _, s := range p.eligible(j.gates) {
 		if slices.Contains(history.tried, s) {
 			continue
 		}

@@ -54,23 +54,25 @@ type hello struct {
 	Build   string
 	Slots   int
 	Gates   map[string]gate.Declaration
-	// Shapes says that the machine derives scenarios correctly for rounds that draw unevenly within numeric bins (a
-	// tilt's shapes). Older builds would ignore the shapes.
-	Shapes bool
-	// Kronecker says the same for rounds that follow the Kronecker sequence.
-	Kronecker bool
-	// Blocks says the same for rounds with blocks.
-	Blocks bool
-	// ExactValues says the same for rounds with exact values, submitted scenarios or AssetDraws.
-	ExactValues bool
-	// Rescores says that the machine scores again the reviewed samples that another version of a gate scored. Older
-	// builds would ignore them, and accept everything.
-	Rescores bool
-	// Follows says that the machine's gate likeness accepts a reference without a version.
-	Follows bool
-	// FastFingerprints says that the machine also has the version of the gate duplicates that
-	// loop.Gating.FastFingerprints selects. Older builds would ignore that field, and compute other fingerprints.
-	FastFingerprints bool
+	// Release is the machine's [hone/api/leadersocket.Release].
+	Release int
+	Capabilities
+}
+
+// Capabilities are what a hello of version 0.7 has instead of a release. A server of 0.7 sends no batches to a machine
+// that lacks them, so a machine states all. Add no further one: a release number implies its features.
+type Capabilities struct {
+	Shapes, Kronecker, Blocks, ExactValues, Rescores, Follows, FastFingerprints bool
+}
+
+var allCapabilities = Capabilities{true, true, true, true, true, true, true}
+
+// release returns the machine's release, or 0 if it is older than version 0.7.
+func (h *hello) release() int {
+	if h.Release == 0 && h.Capabilities == allCapabilities {
+		return 7
+	}
+	return h.Release
 }
 
 // request asks a machine to judge deliveries, unless Recheck or Repack is set.
@@ -85,7 +87,7 @@ type request struct {
 	Recheck bool
 	// Repack asks to write the accepted samples of judged deliveries into new packs, under Epoch.
 	Repack bool
-	// CompactPacks allows the compact forms of packs. Older builds ignore it, and write plain packs.
+	// CompactPacks allows the compact forms of packs.
 	CompactPacks bool
 }
 

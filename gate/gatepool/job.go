@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
-	"strings"
 
 	"hone/gate"
 	"hone/internal/lists"
@@ -117,27 +115,4 @@ func (j *job) runOn(ctx context.Context, stage *gate.Stage) (out output, err err
 	}
 
 	return out, err
-}
-
-// needsRescoring reports whether a reviewed sample has scores from another version of a gate than a machine's (C30).
-func (j *job) needsRescoring(s *session) bool {
-	if len(j.rounds) == 0 || j.rounds[0].Gating == nil {
-		return false
-	}
-
-	// A reviewed sample lists its gates as comma-separated labels, NAME@VERSION or NAME@VERSION+SETUP. Enclosing the
-	// list in commas lets a substring search match whole labels. A gate without a version is labelled NAME, and its
-	// scores are named NAME.CHECK.
-	for _, name := range j.gates {
-		label := "," + strings.TrimSuffix(name+"@"+s.Gates[name].Version, "@")
-		isOfGate := func(score loop.Score) bool { return strings.HasPrefix(score.Name, name+".") }
-		for _, r := range j.rounds[0].Gating.Reviewed {
-			labels := "," + r.Gates + ","
-			isCurrent := strings.Contains(labels, label+",") || strings.Contains(labels, label+"+")
-			if !isCurrent && slices.ContainsFunc(r.Scores, isOfGate) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"hone/api"
@@ -39,19 +38,16 @@ type MachineOptions struct {
 	Grace time.Duration
 	// Connected, if set, is called with the leader's URL after each hello.
 	Connected func(server string)
-	Logger    *slog.Logger
+	// SetCompactPacks, if set, passes the leader's choice of the form of packs to the stage's lake.
+	SetCompactPacks func(allowed bool)
+	Logger          *slog.Logger
 }
 
 // Machine judges batches for the leader of a cluster.
 type Machine struct {
 	o     MachineOptions
 	hello hello
-	// compactPacks is that field of the latest request.
-	compactPacks atomic.Bool
 }
-
-// CompactPacks reports whether the leader allows the compact forms of packs (C25). The stage's lake must follow it.
-func (m *Machine) CompactPacks() bool { return m.compactPacks.Load() }
 
 // NewMachine returns a machine, or a *loop.Error for invalid options. Run starts it.
 func NewMachine(o MachineOptions) (*Machine, error) {
@@ -66,15 +62,9 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 			Build:   o.Build,
 			Slots:   o.Slots,
 			Gates:   o.Stage.Declarations(),
-			// Features that this build has and older ones lack; see hello.
-			Shapes:      true,
-			Kronecker:   true,
-			Blocks:      true,
-			ExactValues: true,
-			Rescores:    true,
-			Follows:     true,
+			Release: leadersocket.Release,
 
-			FastFingerprints: true,
+			Capabilities: allCapabilities,
 		},
 	}
 	if err := m.hello.validate(); err != nil {
@@ -274,7 +264,9 @@ func (m *Machine) serve(ctx context.Context, req *request) (resp response, err e
 		}
 	}
 
-	m.compactPacks.Store(req.CompactPacks)
+	if m.o.SetCompactPacks != nil {
+		m.o.SetCompactPacks(req.CompactPacks)
+	}
 	j := &job{
 		epoch:      req.Epoch,
 		gates:      req.Gates,

@@ -46,8 +46,8 @@ type Options struct {
 	Lake    Lake
 	Leader  Leader
 	Cluster string
-	// CompactPacks, if set, reports whether machines may write the compact forms of packs (C25).
-	CompactPacks func() bool
+	// CompactPacks lets machines write the compact forms of packs.
+	CompactPacks bool
 	// HedgeDelay is the least time for which a machine may work on a batch before a second judge gets it too. Default
 	// 30 s.
 	HedgeDelay time.Duration
@@ -91,9 +91,6 @@ type Pool struct {
 func New(o Options) *Pool {
 	o.HedgeDelay = cmp.Or(o.HedgeDelay, 30*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	if o.CompactPacks == nil {
-		o.CompactPacks = func() bool { return false }
-	}
 
 	return &Pool{
 		Stage:        o.Stage,
@@ -184,9 +181,6 @@ func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) 
 		c.Machines++
 		c.Slots += s.Slots * batch
 		slots += s.Slots
-		c.WholeBins = c.WholeBins || !s.Shapes // an older release cannot tilt inside numeric bins
-		c.LacksKronecker = c.LacksKronecker || !s.Kronecker
-		c.LacksEvenAssets = c.LacksEvenAssets || !s.ExactValues
 	}
 
 	if cost := p.costs[keyOf(gates, generator)]; cost != nil && c.Slots > 0 {

@@ -6,10 +6,8 @@ import (
 	"errors"
 	"io"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,8 +64,7 @@ func TestWhereSamplesAreJudged(t *testing.T) {
 	w.expect("1+0 by ", w.deliver("a"))
 }
 
-// C25: a machine of an earlier release would judge other values than the worker made.
-func TestShapedRoundsGoToMachinesThatExpandShapes(t *testing.T) {
+func TestAMachineWeightsTheSamplesOfAShapedRound(t *testing.T) {
 	w := newWorld(t, 0)
 	shaped := *definition
 	shaped.Round.Seed++ // samplers are cached by the identity of their round
@@ -81,56 +78,18 @@ func TestShapedRoundsGoToMachinesThatExpandShapes(t *testing.T) {
 		return judged[0]
 	}
 
-	old := w.newMachine("old", 64, w.lake, &textGate{})
-	old.hello.Shapes = false
-	old.hello.Kronecker = false
-	w.run(old)
-	w.expect("1+0 by old", w.deliver("a"))
-	if got := judgeShaped(); !errors.Is(got.Err, errOutdated) {
-		t.Errorf("with only an old machine: %s", summary(got))
-	}
-
 	w.start("new", 1, &textGate{})
 	got := judgeShaped()
 	if summary(got) != "1+0 by new" {
-		t.Fatalf("with a new machine: %s", summary(got))
+		t.Fatal(summary(got))
 	}
 	if weight := got.Samples[0].Weight; weight == .5 || weight == 1.5 {
 		t.Errorf("the stored weight, %v, is that of the whole bin", weight)
 	}
 }
 
-// C25: the same holds for a machine that does not know the Kronecker sequence.
-func TestKroneckerRoundsGoToMachinesThatKnowTheSequence(t *testing.T) {
-	w := newWorld(t, 0)
-	joint := *definition
-	joint.Round.Seed++ // samplers are cached by the identity of their round
-	joint.Round.Components = slices.Clone(joint.Round.Components)
-	joint.Round.Components[0].KroneckerStart = 1
-	lookup := func(string, int) (*loop.Definition, []string, error) { return &joint, []string{"text"}, nil }
-	judge := func() loop.Judged {
-		judged, err := w.Judge(t.Context(), lookup, epoch, []loop.Delivery{w.deliver("a")})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return judged[0]
-	}
-
-	old := w.newMachine("old", 64, w.lake, &textGate{})
-	old.hello.Kronecker = false
-	w.run(old)
-	if got := judge(); !errors.Is(got.Err, errOutdated) {
-		t.Errorf("with only an old machine: %s", summary(got))
-	}
-
-	w.start("new", 1, &textGate{})
-	if got := summary(judge()); got != "1+0 by new" {
-		t.Errorf("with a new machine: %s", got)
-	}
-}
-
-// C25, C28: a machine without version 3 of the gate duplicates would compute other fingerprints.
-func TestFastFingerprintsGoToMachinesThatHaveThem(t *testing.T) {
+// C28: a running campaign keeps its fingerprints.
+func TestAMachineUsesTheCampaignsVersionOfDuplicates(t *testing.T) {
 	w := newWorld(t, 0)
 	judge := func(gating *loop.Gating) loop.Judged {
 		gated := *definition
@@ -144,53 +103,12 @@ func TestFastFingerprintsGoToMachinesThatHaveThem(t *testing.T) {
 		}
 		return judged[0]
 	}
-	fast := &loop.Gating{FastFingerprints: true}
-	if !w.HasFastFingerprints() {
-		t.Error("without machines, a new campaign gets the old version")
-	}
 
-	old := w.newMachine("old", 64, w.lake, &textGate{}, gate.Duplicates{})
-	old.hello.FastFingerprints = false
-	w.run(old)
-	if got := judge(nil); summary(got) != "1+0 by old" || !strings.HasSuffix(got.Samples[0].Gates, "duplicates@2") {
-		t.Errorf("a running campaign: %s, %+v", summary(got), got.Samples)
-	}
-	if got := judge(fast); !errors.Is(got.Err, errOutdated) || w.HasFastFingerprints() {
-		t.Errorf("with only an old machine: %s; a new campaign would need more: %t", summary(got), w.HasFastFingerprints())
-	}
-
-	w.run(w.newMachine("new", 1, w.lake, &textGate{}, gate.Duplicates{}))
-	if got := judge(fast); summary(got) != "1+0 by new" || !strings.HasSuffix(got.Samples[0].Gates, "duplicates@3") {
-		t.Errorf("with a new machine: %s, %+v", summary(got), got.Samples)
-	}
-}
-
-// C25: the same holds for a machine that does not know submitted scenarios.
-func TestSubmittedRoundsGoToMachinesThatKnowThem(t *testing.T) {
-	w := newWorld(t, 0)
-	submitted := *definition
-	submitted.Round.Seed++ // samplers are cached by the identity of their round
-	submitted.Round.Components = slices.Clone(submitted.Round.Components)
-	submitted.Round.Components[0].Submitted = []space.SubmittedScenario{{}}
-	lookup := func(string, int) (*loop.Definition, []string, error) { return &submitted, []string{"text"}, nil }
-	judge := func() loop.Judged {
-		judged, err := w.Judge(t.Context(), lookup, epoch, []loop.Delivery{w.deliver("a")})
-		if err != nil {
-			t.Fatal(err)
+	w.run(w.newMachine("m", 1, w.lake, &textGate{}, gate.Duplicates{}))
+	for want, gating := range map[string]*loop.Gating{"duplicates@2": nil, "duplicates@3": {FastFingerprints: true}} {
+		if got := judge(gating); summary(got) != "1+0 by m" || !strings.HasSuffix(got.Samples[0].Gates, want) {
+			t.Errorf("got %s, %+v, want %s", summary(got), got.Samples, want)
 		}
-		return judged[0]
-	}
-
-	old := w.newMachine("old", 64, w.lake, &textGate{})
-	old.hello.ExactValues = false
-	w.run(old)
-	if got := judge(); !errors.Is(got.Err, errOutdated) {
-		t.Errorf("with only an old machine: %s", summary(got))
-	}
-
-	w.start("new", 1, &textGate{})
-	if got := judge(); summary(got) != "1+0 by new" || got.Samples[0].Weight != 0 {
-		t.Errorf("with a new machine: %s, %+v", summary(got), got.Samples)
 	}
 }
 
@@ -472,32 +390,6 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// C30: a release that ignores the scores of other gate versions would accept everything.
-func TestOutdatedCalibrationGoesToJudgesThatRescoreC30(t *testing.T) {
-	w := newWorld(t, 0, &textGate{version: "2"})
-	old := w.newMachine("old", 1, w.lake, &textGate{version: "2"})
-	old.hello.Rescores = false
-	w.run(old)
-
-	for gates, want := range map[string]string{
-		"format@1,text@2": "1+0 by old",
-		"text@2+5d41402a": "1+0 by old",
-		"text@21":         "1+0 by ",
-		"text@1+5d41402a": "1+0 by ",
-	} {
-		reviewed := *definition
-		reviewed.Gating = &loop.Gating{Reviewed: []loop.Reviewed{{Gates: gates, Scores: []loop.Score{{Name: "text.noise"}}}}}
-		lookupReviewed := func(string, int) (*loop.Definition, []string, error) { return &reviewed, []string{"text"}, nil }
-		judged, err := w.Judge(t.Context(), lookupReviewed, epoch, []loop.Delivery{w.deliver("a")})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := summary(judged[0]); got != want {
-			t.Errorf("reviewed under %s: got %q, want %q", gates, got, want)
-		}
-	}
-}
-
 func TestSlotsOfAnotherVersionCountOnlyIfACampaignCanUseThem(t *testing.T) {
 	w := newWorld(t, 0, &textGate{version: "2"})
 	w.start("old", 8, &textGate{version: "1"})
@@ -522,20 +414,33 @@ func TestTimePerSampleIsReportedOnceMeasured(t *testing.T) {
 	}
 }
 
-// C25
 func TestAMachineWritesCompactPacksOnlyIfTheLeaderAllowsThem(t *testing.T) {
-	w := newWorld(t, 0)
-	var allowed atomic.Bool
-	w.o.CompactPacks = allowed.Load
-	m := w.newMachine("m1", 1, w.lake, &textGate{})
-	w.lake.SetCompactPacks(m.CompactPacks)
-	w.run(m)
+	for allowed, want := range map[bool]string{false: ".tar", true: ".tar.zst"} {
+		w := newWorld(t, 0)
+		w.o.CompactPacks = allowed
+		m := w.newMachine("m1", 1, w.lake, &textGate{})
+		m.o.SetCompactPacks = w.lake.SetCompactPacks
+		w.run(m)
 
-	for _, want := range []string{".tar", ".tar.zst"} {
 		j := w.judge(w.deliver("a b c d e f"))[0]
 		if j.Err != nil || j.Samples[0].Judge != "m1" || !strings.HasSuffix(j.Samples[0].Address.Key, want) {
 			t.Fatalf("got %v (%v), want a %s", j.Packs, j.Err, want)
 		}
-		allowed.Store(true)
 	}
+}
+
+// C25.
+func TestThePoolAdmitsOnlyMachinesOfThePreviousReleaseOrLater(t *testing.T) {
+	w := newWorld(t, 0)
+	m := w.newMachine("m", 1, w.lake, &textGate{})
+	m.hello.Release = 0
+	m.hello.Follows = false
+
+	if err := m.connect(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade Hone on this machine") {
+		t.Errorf("a machine that lacks a capability of version 0.7: %v", err)
+	}
+
+	m.hello.Follows = true
+	w.run(m)
+	w.expect("1+0 by m", w.deliver("a"))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/api/leadersocket"
 	"hone/loop"
 )
 
@@ -111,6 +112,9 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // join adds a machine to the pool. A process that reconnects replaces its previous session.
 func (p *Pool) join(request context.Context, s *session, h *hello) error {
+	if err := leadersocket.CheckRelease(h.release()); err != nil {
+		return err
+	}
 	if err := h.validate(); err != nil {
 		return err
 	}
@@ -235,7 +239,7 @@ func (p *Pool) call(ctx context.Context, s *session, j *job) (resp *response, sl
 	}
 
 	req.ID = id
-	req.CompactPacks = p.o.CompactPacks()
+	req.CompactPacks = p.o.CompactPacks
 	if err := s.socket.send(&frame{Request: req}); err != nil {
 		return nil, 0, fmt.Errorf("%w: %w", errDisconnected, err)
 	}

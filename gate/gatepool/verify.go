@@ -55,7 +55,7 @@ func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]l
 	// Deliveries share packs, so check each pack once.
 	for pack := range packs {
 		key, err := lake.ParseKey(pack.Key)
-		isAllowed := key.Kind == lake.Pack || (key.Kind.IsPack() && p.o.CompactPacks())
+		isAllowed := key.Kind == lake.Pack || (key.Kind.IsPack() && p.o.CompactPacks)
 		if err != nil || !isAllowed || key.Epoch != j.epoch || key.Digest != pack.Digest {
 			return nil, fmt.Errorf("invalid response: %q is not the key of a pack of epoch %d with digest %s",
 				pack.Key, j.epoch, pack.Digest)

@@ -44,15 +44,14 @@ type Frame struct {
 	Failed *UnitStatus `cbor:"12,keyasint,omitempty"`
 	// Drain says that the worker is stopping, and wants no more leases.
 	Drain *struct{} `cbor:"13,keyasint,omitempty"`
-	// GPUs is GPU telemetry, sent only if the hub's greeting asks for it.
+	// GPUs is GPU telemetry.
 	GPUs []loop.Card `cbor:"16,keyasint,omitempty"`
 	// Upload is sent only if the hub's greeting offers direct uploads.
 	Upload *Upload `cbor:"17,keyasint,omitempty"`
-	// Waiting says why a unit's generator waits for an outside service. It is sent only if the hub's greeting allows
-	// it.
+	// Waiting says why a unit's generator waits for an outside service.
 	Waiting *UnitStatus `cbor:"75,keyasint,omitempty"`
-	// Meters are readings that no delivery carries. They are sent only if the hub's greeting allows it. A meter is the
-	// cumulative counter of what the worker's process has spent on a campaign.
+	// Meters are readings that no delivery carries. A meter is the cumulative counter of what the worker's process has
+	// spent on a campaign.
 	Meters []loop.Meter `cbor:"19,keyasint,omitempty"`
 
 	// From the hub:
@@ -101,29 +100,35 @@ type Hello struct {
 	// GPUsPerSlot is omitted if it is 1. The worker's meters count each of them.
 	GPUsPerSlot int `cbor:"19,keyasint,omitempty"`
 
-	// The rest are capabilities. An older build omits one, and would silently do what is in brackets.
+	// Release is the worker's [hone/api/leadersocket.Release].
+	Release int `cbor:"20,keyasint,omitempty"`
+	Capabilities
+}
 
-	// SettingsFor: the worker varies settings by split and slice (it would ignore the rules).
-	SettingsFor bool `cbor:"85,keyasint,omitempty"`
-	// Tilts: it draws tilted rounds, in which the distributions of factors are reweighted (it would ignore the tilt).
-	Tilts bool `cbor:"12,keyasint,omitempty"`
-	// Shapes: it draws values by a tilt's shapes (it would draw them uniformly in their bins).
-	Shapes bool `cbor:"14,keyasint,omitempty"`
-	// Assets: it fetches assets (it would run the generator without them).
-	Assets bool `cbor:"70,keyasint,omitempty"`
-	// Camera: it applies the camera (it would pass the camera's factors to the generator, and deliver raw images).
-	// It also knows integer factors (it would draw fractions).
-	Camera bool `cbor:"15,keyasint,omitempty"`
-	// Kronecker: it draws numeric factors from the Kronecker sequence (it would draw other values).
-	Kronecker bool `cbor:"16,keyasint,omitempty"`
-	// Blocks: it gives the samples of a block one scenario (it would draw one for each).
-	Blocks bool `cbor:"17,keyasint,omitempty"`
-	// ExactValues: it applies exact values, submitted scenarios and a round's AssetDraws (it would draw others).
+// Capabilities are what a hello of version 0.7 has instead of a release. A server of 0.7 leases no work to a worker
+// that lacks them, so a worker states [AllCapabilities]. Add no further one: a release number implies its features.
+type Capabilities struct {
+	Tilts       bool `cbor:"12,keyasint,omitempty"`
+	Metered     bool `cbor:"13,keyasint,omitempty"`
+	Shapes      bool `cbor:"14,keyasint,omitempty"`
+	Camera      bool `cbor:"15,keyasint,omitempty"`
+	Kronecker   bool `cbor:"16,keyasint,omitempty"`
+	Blocks      bool `cbor:"17,keyasint,omitempty"`
 	ExactValues bool `cbor:"18,keyasint,omitempty"`
-	// Usage: it reports its generators' usage (they would seem to cost nothing).
-	Usage bool `cbor:"75,keyasint,omitempty"`
-	// Metered: it keeps meters if the hub asks for them.
-	Metered bool `cbor:"13,keyasint,omitempty"`
+	Assets      bool `cbor:"70,keyasint,omitempty"`
+	Usage       bool `cbor:"75,keyasint,omitempty"`
+	SettingsFor bool `cbor:"85,keyasint,omitempty"`
+}
+
+// AllCapabilities has every flag set.
+var AllCapabilities = Capabilities{true, true, true, true, true, true, true, true, true, true}
+
+// WorkerRelease returns the worker's release, or 0 if it is older than version 0.7.
+func (h *Hello) WorkerRelease() int {
+	if h.Release == 0 && h.Capabilities == AllCapabilities {
+		return 7
+	}
+	return h.Release
 }
 
 // Pool is a worker's [loop.Pool].
@@ -155,17 +160,15 @@ type Greeting struct {
 	MaxInline int `cbor:"1,keyasint,omitempty"`
 	// Cluster is the ID of the cluster that leases the units.
 	Cluster string `cbor:"2,keyasint,omitempty"`
-	// GPUs asks the worker to send GPU telemetry.
-	GPUs bool `cbor:"3,keyasint,omitempty"`
-	// Errors: a delivery may have samples that failed. An older hub would close the connection.
-	Errors bool `cbor:"4,keyasint,omitempty"`
-	// Direct offers uploads directly into the lake. An older hub would close the connection on an Upload frame.
+	// Direct offers uploads directly into the lake.
 	Direct bool `cbor:"5,keyasint,omitempty"`
-	// Waiting allows the frame of that name.
-	Waiting bool `cbor:"75,keyasint,omitempty"`
-	// Metered asks the worker to add the units that this connection leases to its meters. An older hub charges them
-	// itself.
+
+	// The rest are always set. Without them, a worker of version 0.7 would send no GPU telemetry, failed samples,
+	// meters or rate limits.
+	GPUs    bool `cbor:"3,keyasint,omitempty"`
+	Errors  bool `cbor:"4,keyasint,omitempty"`
 	Metered bool `cbor:"6,keyasint,omitempty"`
+	Waiting bool `cbor:"75,keyasint,omitempty"`
 }
 
 // Upload requests a Target for a bundle of Size bytes. Without a size, it is the heartbeat of an upload in progress.
@@ -231,8 +234,6 @@ type FinishedUnit struct {
 	Direct bool `cbor:"6,keyasint,omitempty"`
 	// Meter is the worker's reading after the unit.
 	Meter *loop.Meter `cbor:"7,keyasint,omitempty"`
-	// Usage is what the generator reported for the unit.
-	Usage loop.Usage `cbor:"75,keyasint,omitempty"`
 }
 
 // SampleError is the reason why a sample failed.
@@ -256,8 +257,6 @@ type UnitStatus struct {
 	Unit    string        `cbor:"1,keyasint"`
 	Problem string        `cbor:"2,keyasint,omitempty"`
 	Counts  *SampleCounts `cbor:"3,keyasint,omitempty"`
-	// Begun reports that a unit returned without a problem had been started.
-	Begun bool `cbor:"4,keyasint,omitempty"`
 	// Usage is what the generator reported for a unit that is returned.
 	Usage loop.Usage `cbor:"75,keyasint,omitempty"`
 }

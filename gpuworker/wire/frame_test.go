@@ -26,7 +26,7 @@ func TestClipKeepsText(t *testing.T) {
 
 func TestEveryPermittedGeneratorMayDeclareOutputs(t *testing.T) {
 	for count, wantProblem := range map[int]string{maxGenerators: "", maxGenerators + 1: "1 to 256 are allowed"} {
-		hello := Hello{Name: "box", Instance: strings.Repeat("a", 26), Slots: 1, Outputs: map[string][]string{}}
+		hello := Hello{Name: "box", Process: "p", Instance: strings.Repeat("a", 26), Slots: 1, Outputs: map[string][]string{}}
 		for i := range count {
 			name := fmt.Sprint("g", i)
 			hello.Generators = append(hello.Generators, Generator{Name: name, Version: "1"})

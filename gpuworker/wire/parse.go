@@ -38,19 +38,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		GPUsPerSlot: h.GPUsPerSlot,
 		Type:        h.Type,
 		Memory:      max(0, h.Memory), // a negative size counts as not given
-		SettingsFor: h.SettingsFor,
-		Tilts:       h.Tilts,
-		Shapes:      h.Shapes,
-		Assets:      h.Assets,
-		Camera:      h.Camera,
-		Kronecker:   h.Kronecker,
-		Blocks:      h.Blocks,
-		ExactValues: h.ExactValues,
-		Usage:       h.Usage,
 	}
-
-	// A meter counts what one process has spent on a campaign, so metering needs a valid process ID.
-	w.Metered = h.Metered && (&loop.Meter{Process: h.Process}).Validate() == nil
 
 	// Errors name the fields as loop.Worker does: paces for Throughput, and holds for Announced.
 	switch {
@@ -59,8 +47,8 @@ func (h *Hello) Parse() (loop.Worker, error) {
 			WithRemedy(invalid.NameRule)
 	case len(h.Instance) < 16 || len(h.Instance) > 128:
 		return w, invalid.Errorf("instance", "%d bytes; 16 to 128 are allowed", len(h.Instance))
-	case len(h.Process) > 128:
-		return w, invalid.Errorf("process", "%d bytes; at most 128 are allowed", len(h.Process))
+	case len(h.Process) < 1 || len(h.Process) > 64: // it names the worker's meters
+		return w, invalid.Errorf("process", "%d bytes; 1 to 64 are allowed", len(h.Process))
 	case h.Slots < 1 || h.Slots > MaxSlots:
 		return w, invalid.Errorf("slots", "%d slots; 1 to %d are allowed", h.Slots, MaxSlots)
 	case h.GPUsPerSlot < 0 || h.GPUsPerSlot > MaxGPUsPerSlot:
@@ -185,7 +173,6 @@ func (d *Delivery) Parse() ([]loop.Delivery, error) {
 			Generator: generator,
 			Millis:    finished.Millis,
 			Loading:   finished.Loading,
-			Usage:     finished.Usage,
 			Meter:     finished.Meter,
 		}
 

@@ -132,9 +132,7 @@ func (a Arms) decideArms(
 	}
 
 	d.budget = b
-	if b.Revision >= space.MainEffects { // rounds of earlier revisions must replay with their old sentences
-		d.explainJoined()
-	}
+	d.explainJoined()
 	return d.complete()
 }
 
@@ -147,7 +145,7 @@ func (d *decision) explainJoined() {
 		case c.Replay:
 			c.Reason.Sentence = strings.Replace(c.Reason.Sentence, " of the round ", " of its arm ", 1)
 		case len(c.Slice) > 0 && !hasOwnSentence(c, c.Signal):
-			c.Reason.Sentence = explain(d.space, c, d.budget.Revision)
+			c.Reason.Sentence = explain(d.space, c)
 			if c.Reason.Pin != nil || c.Reason.Protected > 0 {
 				c.Reason.Sentence += " Pins and protected shares apply within each arm."
 			}

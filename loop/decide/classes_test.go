@@ -33,8 +33,6 @@ func classesWith(classes int, rates ...float64) *classCase {
 	}}}
 	c.results = &c.evidence.Classes[0]
 	c.budget.QuotaBy = "part"
-	c.budget.Revision = space.LatestRevision
-	c.budget.FollowFailures = true
 	return c
 }
 
@@ -186,12 +184,11 @@ func TestResultsByClassSayWhyTheyDoNotSteer(t *testing.T) {
 	}
 }
 
-func TestStoredCampaignsAndOtherPoliciesIgnoreResultsByClass(t *testing.T) {
+func TestOtherPoliciesIgnoreResultsByClass(t *testing.T) {
 	for name, change := range map[string]func(*classCase){
-		"a stored campaign": func(c *classCase) { c.budget.FollowFailures = false },
-		"failures: slices":  func(c *classCase) { c.policy.Failures = FailuresSlices },
-		"another strategy":  func(c *classCase) { c.policy.Strategy = StrategyUniform },
-		"an objective":      func(c *classCase) { SetObjective(c.policy, ObjectiveTail) },
+		"failures: slices": func(c *classCase) { c.policy.Failures = FailuresSlices },
+		"another strategy": func(c *classCase) { c.policy.Strategy = StrategyUniform },
+		"an objective":     func(c *classCase) { SetObjective(c.policy, ObjectiveTail) },
 	} {
 		c := classesWith(4, .6, .2).withLines(space.Unknown)
 		change(c)

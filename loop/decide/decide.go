@@ -71,10 +71,7 @@ func decideTraining(
 	b space.Budget,
 	seed uint64,
 ) (*decision, error) {
-	// Apply the budget to the inputs: its revision selects how sentences write slices, and its pins and bans amend the
-	// policy for this round.
-	s = space.SpelledAs(s, b.Revision)
-	p = p.Amended(b)
+	p = p.Amended(b) // by the pins and bans of this round
 	if err := p.Validate(); err != nil {
 		return nil, err
 	}
@@ -92,10 +89,6 @@ func decideTraining(
 	unheld := s
 	s = space.Holding(unheld, b.Hold)
 
-	baseMarginals := space.BaseMarginals
-	if b.KeepZeroShares {
-		baseMarginals = space.BaseWithinTarget
-	}
 	r := space.Round{
 		Campaign:      b.Campaign,
 		Number:        b.Number,
@@ -104,7 +97,7 @@ func decideTraining(
 		PolicyVersion: p.Version,
 		Strategy:      p.Strategy,
 		EvidenceRows:  e.TotalRows(),
-		Base:          baseMarginals(s, strategies[p.Strategy].floor(p)),
+		Base:          space.BaseWithinTarget(s, strategies[p.Strategy].floor(p)),
 		Target:        space.TargetMarginals(s),
 		Block:         space.BlockSize(s, &b),
 		Step:          1, // the whole way to the desired mixture, unless the trust region shortens it
@@ -135,7 +128,6 @@ func decideTraining(
 
 // decideMake decides a round that makes exactly the samples listed in its budget.
 func decideMake(s *space.Space, b space.Budget, seed uint64) (space.Round, error) {
-	s = space.SpelledAs(s, b.Revision)
 	if b.Amended() {
 		return space.Round{}, invalid.Errorf("pins", "the campaign lists what to make, and is held to its list alone")
 	}
@@ -296,10 +288,8 @@ func (d *decision) assignSequences() error {
 // note adds a note of the given kind to the round.
 func (d *decision) note(kind *roundnote.Kind, args ...any) { d.record(kind.With(args...)) }
 
-// record adds the sentences of notes to the round, and their codes if the budget asks for them.
+// record adds notes to the round, as sentences and as codes.
 func (d *decision) record(notes ...roundnote.Note) {
 	d.round.Notes = append(d.round.Notes, lists.Map(notes, roundnote.Sentence)...)
-	if d.budget.CodedNotes {
-		d.round.CodedNotes = append(d.round.CodedNotes, notes...)
-	}
+	d.round.CodedNotes = append(d.round.CodedNotes, notes...)
 }

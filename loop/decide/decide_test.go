@@ -269,10 +269,8 @@ func TestEvidenceWithMoreFailuresThanRowsIsRejected(t *testing.T) {
 // The target satisfies the constraints, so the error names the setting that moves the base away from it.
 func TestAFloorThatMakesTheBaseUndrawableIsRejected(t *testing.T) {
 	s := looptest.OneFactor(2)
-	s.Factors[0].Levels[0].Target = 1
-	s.Factors[0].Levels[1].Target = 0
 	for i := range 12 {
-		s.Factors = append(s.Factors, looptest.Categorical(fmt.Sprint("x", i), "a", 1., "b", 0., "c", 0., "d", 0.))
+		s.Factors = append(s.Factors, looptest.Categorical(fmt.Sprint("x", i), "a", .997, "b", .001, "c", .001, "d", .001))
 		s.Constraints = append(s.Constraints, space.Constraint{Then: []space.LevelSet{levelSet(i+1, 0)}})
 	}
 	mustBeValid(t, s)

@@ -7,7 +7,6 @@
 //   - strategy*.go: one file per strategy
 //   - signal.go: the table of [Signals], of which the default strategy consists. Their rules are in tilt*.go,
 //     classes*.go, slices.go, replay.go, unseen.go, focus.go and schedule.go
-//   - *_superseded.go: rules that only the campaigns of earlier releases follow
 //   - simulation*.go: what-if analysis of a policy's mixture, and off-policy estimates of its failure rate
 //   - narrow_range.go: advice on the space, derived from a decided round
 //   - all other files: the steps of Decide, starting in decide.go

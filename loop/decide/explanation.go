@@ -11,7 +11,7 @@ import (
 const fewRows = 30
 
 // explain returns a sentence that tells the user why a component is in the round.
-func explain(s *space.Space, c *space.Component, revision int) string {
+func explain(s *space.Space, c *space.Component) string {
 	reason := c.Reason
 	if reason == nil {
 		return ""
@@ -30,7 +30,7 @@ func explain(s *space.Space, c *space.Component, revision int) string {
 	case reason.Value == 0 && reason.Protected > 0:
 		return fmt.Sprintf("%s A component of its own gets %s of the round: %d samples.",
 			explainProtection(s, c.Slice, reason.Protected), display.Percent(share), c.Quota)
-	case reason.Value == 0 && reason.Until > 0 && c.Quota == 0 && revision >= space.SmallCounts:
+	case reason.Value == 0 && reason.Until > 0 && c.Quota == 0:
 		return fmt.Sprintf(
 			"%s is in quarantine until round %d, when it is tried again. Its share of %s is less than one sample.",
 			name, reason.Until, display.Percent(share))
@@ -65,7 +65,7 @@ func explain(s *space.Space, c *space.Component, revision int) string {
 	// severities instead of failures, and for a slice of which the newest version has few rows or none.
 	restsOnOlder := reason.Rows > 0 && reason.Rows < fewRows && reason.Support >= float64(reason.Rows+1)
 	switch {
-	case restsOnOlder && revision >= space.SmallCounts:
+	case restsOnOlder:
 		sentence = explainPooled(name, reason)
 	case reason.Graded != nil && reason.Rows == 0:
 		sentence = fmt.Sprintf(

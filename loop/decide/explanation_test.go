@@ -98,19 +98,19 @@ func TestABoostIsExplainedByEveryPartOfItsReason(t *testing.T) {
 			c.change(reason)
 			boost := &space.Component{Slice: darkMetal(t), Share: space.Whole / 8, Quota: 188, Reason: reason}
 
-			checkEqual(t, "sentence", explain(looptest.Shapes(), boost, space.SmallCounts), c.want)
+			checkEqual(t, "sentence", explain(looptest.Shapes(), boost), c.want)
 		})
 	}
 }
 
 func TestTheBaseHasNoExplanation(t *testing.T) {
-	checkEqual(t, "sentence", explain(looptest.Shapes(), &space.Component{}, 0), "")
+	checkEqual(t, "sentence", explain(looptest.Shapes(), &space.Component{}), "")
 }
 
 func TestAnExplanationInventsNoRateIfTheNewestVersionHasNoRows(t *testing.T) {
 	reason := &space.Reason{Value: 1, Rate: .4, Lift: 4, Risk: 1, Damping: 1, Since: 2, Progress: .4}
 
-	got := explain(looptest.OneFactor(3), &space.Component{Slice: levelSlice(0, 1), Reason: reason}, 0)
+	got := explain(looptest.OneFactor(3), &space.Component{Slice: levelSlice(0, 1), Reason: reason})
 
 	countsNoRows := strings.Contains(got, "of 0 rows")
 	claimsNoFailures := strings.Contains(got, "0% of the time") && !strings.Contains(got, "40% of the time")
@@ -125,15 +125,13 @@ func TestASliceWithFewNewRowsIsExplainedByAllRecentVersions(t *testing.T) {
 	reason := &space.Reason{Value: 1, Rows: 3, Failures: 1, Effective: 3, Measured: .33, Support: 41, Rate: .6, Lift: 6}
 	boost := &space.Component{Slice: levelSlice(0, 1), Reason: reason}
 
-	checkContains(t, explain(s, boost, space.SmallCounts),
+	checkContains(t, explain(s, boost),
 		"fails 60% of the time in the recent model versions (41 weighted rows; the newest fails 1 of 3), 6.0 times")
-	checkContains(t, explain(s, boost, space.RecordedSignals), "fails 33% of the time (1 of 3 rows")
 }
 
 func TestAQuarantineWithoutSamplesIsExplainedWithoutATrickle(t *testing.T) {
 	s := looptest.OneFactor(3)
 	part := &space.Component{Slice: levelSlice(0, 1), Share: space.Whole / 500, Reason: &space.Reason{Until: 9}}
 
-	checkContains(t, explain(s, part, space.SmallCounts), "until round 9, when it is tried again", "less than one sample")
-	checkContains(t, explain(s, part, space.RecordedSignals), "a trickle of 0 samples")
+	checkContains(t, explain(s, part), "until round 9, when it is tried again", "less than one sample")
 }

@@ -120,7 +120,7 @@ func checkSimulatedNumbersAreFinite(t *testing.T, round SimulatedRound) {
 }
 
 // Such a level never occurs in deployment, so its failures have no value.
-func TestALevelWithoutATargetShareIsDrawnOnlyThroughTheFloor(t *testing.T) {
+func TestALevelWithoutATargetShareIsNeverDrawn(t *testing.T) {
 	s := looptest.OneFactor(4)
 	s.Factors[0].Levels[0].Target = 0
 	s.Factors[0].Levels[1].Target = .5
@@ -137,7 +137,7 @@ func TestALevelWithoutATargetShareIsDrawnOnlyThroughTheFloor(t *testing.T) {
 				r := mustDecide(t, s, p, nil, e, b)
 
 				checkNoComponent(t, r, levelSlice(0, 0))
-				checkEqual(t, "the base draws the level", space.LevelMass(r.Base[0], 0) > 0, floor > 0)
+				checkEqual(t, "the base draws the level", space.LevelMass(r.Base[0], 0) > 0, false)
 			})
 		}
 	}

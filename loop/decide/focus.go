@@ -56,9 +56,6 @@ func (d *decision) proposeFocus(proposal) (proposal, error) {
 	case len(rows) == 0:
 		d.note(roundnote.NoObjectiveValues, d.policy.Objective)
 		return proposal{}, nil
-	case d.budget.WholeBins: // set if some machine runs an older release, which cannot draw from a focus either
-		d.note(roundnote.ObjectivesUnsupported)
-		return proposal{}, nil
 	}
 
 	draws, err := d.space.Draw(nil, targetDraws, d.round.Seed)

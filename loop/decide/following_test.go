@@ -14,8 +14,6 @@ import (
 
 func observedBudget(counts ...[]float64) space.Budget {
 	b := newBudget(1, 1000)
-	b.CodedNotes = true
-	b.KeepZeroShares = true
 	b.Observed = &space.RecentObservations{Counts: counts}
 	return b
 }

@@ -24,7 +24,6 @@ func TestAHoldFixesALevelInTrainingSamplesOnly(t *testing.T) {
 			e := drawEvidence(t, s, 200)
 			b := newBudget(number, 100)
 			b.Evaluation.Target = 20
-			b.Revision = space.LatestRevision
 			withoutHold, err := Decide(s, p, nil, e, b, propertySeed)
 			if err != nil {
 				return

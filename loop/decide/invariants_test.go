@@ -118,15 +118,12 @@ func checkRandomCampaign(t *rapid.T, seen caseCounts, withScores bool) {
 	}
 	drawOverrides(t, s, p)
 	seen["pins"] += len(p.Pins)
-	accumulate := withScores && rapid.Bool().Draw(t, "accumulate")
 
 	var previous *space.Round
 	for number := 1; number <= 4; number++ {
 		e := drawRichEvidence(t, s)
 		b := drawBudget(t, s, number)
 		if withScores {
-			b.Revision = space.LatestRevision
-			b.Accumulate = accumulate
 			makeMostLinesReal(e)
 			drawScores(t, s, e)
 		}

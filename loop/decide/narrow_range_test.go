@@ -58,7 +58,7 @@ func effectByBin(effects ...float64) effectOfX {
 // adviceByRound runs a campaign of four rounds of 500 samples, and returns the advice of rounds 2 to 4. Before each
 // decision, all samples are scored again: by the effect of x, an effect of the font, and standard normal noise.
 func adviceByRound(
-	t *testing.T, s *space.Space, p *Policy, accumulate bool, seed uint64, effect effectOfX,
+	t *testing.T, s *space.Space, p *Policy, seed uint64, effect effectOfX,
 ) (advice [][]NarrowRange) {
 	t.Helper()
 	random := rand.New(rand.NewPCG(seed, 2))
@@ -69,8 +69,6 @@ func adviceByRound(
 	decideRound := func(number int, previous *space.Round, e *evidence.Evidence) *space.Round {
 		b := newBudget(number, 500)
 		b.QuotaBy = "class"
-		b.Revision = space.LatestRevision
-		b.Accumulate = accumulate
 		return mustDecideWithSeed(t, s, p, previous, e, b, seed)
 	}
 
@@ -97,7 +95,7 @@ type adviceRate struct {
 }
 
 // checkAdviceRates runs 40 campaigns for each case. It logs the rates, which -v shows.
-func checkAdviceRates(t *testing.T, accumulate bool, cases map[string]adviceRate) {
+func checkAdviceRates(t *testing.T, cases map[string]adviceRate) {
 	const seeds = 40
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -105,7 +103,7 @@ func checkAdviceRates(t *testing.T, accumulate bool, cases map[string]adviceRate
 
 			advised := 0
 			for seed := range uint64(seeds) {
-				advice := adviceByRound(t, spaceWithX(), newPolicy(), accumulate, seed, c.effect)
+				advice := adviceByRound(t, spaceWithX(), newPolicy(), seed, c.effect)
 				advised += len(slices.Concat(advice...))
 			}
 
@@ -117,26 +115,11 @@ func checkAdviceRates(t *testing.T, accumulate bool, cases map[string]adviceRate
 
 func TestAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
 	long.Medium(t)
-	checkAdviceRates(t, true /* accumulate */, map[string]adviceRate{
+	checkAdviceRates(t, map[string]adviceRate{
 		"a rise of 0.5 standard deviations a level":  {risingBy(.5), .9, 1},
 		"a rise of 0.25 standard deviations a level": {risingBy(.25), .9, 1},
 		"no effect":                           {risingBy(0), 0, .02},
 		"a peak in the middle":                {peakAt(12, .3), 0, .02},
-		"a peak between the last two levels":  {peakAt(13, .3), 0, .02},
-		"a plateau up to the end":             {plateau, 0, .02},
-		"a peak inside the range, each class": {peakByClass, 0, .02},
-	})
-}
-
-// The tests below use the superseded tilt, whose advice compares the effects of an end level and its neighbour.
-
-func TestTheSupersededAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
-	long.Medium(t)
-	checkAdviceRates(t, false /* accumulate */, map[string]adviceRate{
-		"a rise of 0.5 standard deviations a level":  {risingBy(.5), .85, 1},
-		"a rise of 0.25 standard deviations a level": {risingBy(.25), .1, 1},
-		"no effect":                           {risingBy(0), 0, .01},
-		"a peak in the middle":                {peakAt(12, .3), 0, 0},
 		"a peak between the last two levels":  {peakAt(13, .3), 0, .02},
 		"a plateau up to the end":             {plateau, 0, .02},
 		"a peak inside the range, each class": {peakByClass, 0, .02},
@@ -163,40 +146,29 @@ func adviceAfter(t *testing.T, change setUp, effect effectOfX) [][]NarrowRange {
 	s := spaceWithX()
 	p := newPolicy()
 	change(s, p)
-	return adviceByRound(t, s, p, false /* accumulate */, 1, effect)
+	return adviceByRound(t, s, p, 1, effect)
 }
 
-func TestAdviceExtendsARangeAtTheEndsThatScoreBest(t *testing.T) {
-	risingInClass3 := func(class space.Code, x float64) float64 {
-		if class == 3 {
-			return 2 * x
-		}
-		return peakAt(12, .6)(class, x)
-	}
+func TestAdviceExtendsARangeAtTheEndThatScoresBest(t *testing.T) {
 	for name, c := range map[string]struct {
-		change    setUp
-		effect    effectOfX
-		low, high float64
-		sentence  string
+		change   setUp
+		effect   effectOfX
+		end      string
+		extended float64
 	}{
-		"the upper end":            {unchanged, risingBy(1), 10, 18, "its highest level, [13,14). Extend it to 18,"},
-		"the lower end":            {unchanged, peakAt(8, .2), 6, 14, "its lowest level, [10,11). Extend it to 6,"},
-		"both ends":                {unchanged, peakAt(12, -.6), 6, 18, "Extend it to 6 and 18,"},
-		"one end is far better":    {unchanged, effectByBin(1.5, 0, 0, 3), 10, 18, "Extend it to 18,"},
-		"only two levels":          {withEdges(10, 11, 12), risingBy(1), 10, 14, "[11,12)"},
-		"only in one class":        {unchanged, risingInClass3, 10, 18, "[13,14), for class=3."},
-		"one class allows the end": {withForbiddenBin(3, 0, 1, 2, 4), risingBy(2), 10, 18, "[13,14)"},
+		"the upper end":            {unchanged, risingBy(1), "upper end, 14", 18},
+		"the lower end":            {unchanged, peakAt(8, .2), "lower end, 10", 6},
+		"only two levels":          {withEdges(10, 11, 12), risingBy(1), "upper end, 12", 14},
+		"one class allows the end": {withForbiddenBin(3, 0, 1, 2, 4), risingBy(2), "upper end, 14", 18},
 	} {
 		t.Run(name, func(t *testing.T) {
 			advice := adviceAfter(t, c.change, c.effect)
 
 			last := advice[len(advice)-1]
-			if len(last) != 1 || last[0].Factor != "x" {
-				t.Fatalf("got advice %+v, want one on x", last)
+			if len(last) != 1 || last[0].Factor != "x" || (last[0].Low != c.extended && last[0].High != c.extended) {
+				t.Fatalf("got advice %+v, want to extend x to %v", last, c.extended)
 			}
-			checkEqual(t, "lower end", last[0].Low, c.low)
-			checkEqual(t, "upper end", last[0].High, c.high)
-			checkContains(t, last[0].Sentence, c.sentence)
+			checkContains(t, last[0].Sentence, c.end)
 		})
 	}
 }

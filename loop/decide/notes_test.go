@@ -22,33 +22,21 @@ func checkNoNote(t testing.TB, r *space.Round, text string) {
 }
 
 // decideWithABan decides a round whose only note is about a ban.
-func decideWithABan(t *testing.T, codedNotes bool) *space.Round {
+func decideWithABan(t *testing.T) *space.Round {
 	t.Helper()
 	p := newPolicy()
 	p.Bans = []space.Override{banOf("light", "low")}
 	b := newBudget(1, 100)
-	b.CodedNotes = codedNotes
 	return mustDecide(t, pressSpace(), p, nil, nil, b)
 }
 
 func TestARoundStoresItsNotesAsCodesWithArguments(t *testing.T) {
-	r := decideWithABan(t, true /* codedNotes */)
+	r := decideWithABan(t)
 
 	want := []roundnote.Note{{Code: "banned", Args: []string{"light=low", ""}}}
 	if !reflect.DeepEqual(r.CodedNotes, want) {
 		t.Errorf("got the coded notes %q, want %q", r.CodedNotes, want)
 	}
-}
-
-// I4: the budgets of old rounds do not ask for codes.
-func TestARoundWithoutCodedNotesIsOtherwiseTheSame(t *testing.T) {
-	want := decideWithABan(t, true /* codedNotes */)
-	want.CodedNotes = nil
-
-	got := decideWithABan(t, false /* codedNotes */)
-
-	checkSameRound(t, "the round without codes", got, want)
-	checkNote(t, got, "light=low is banned: neither it nor anything inside it is boosted or probed.")
 }
 
 func TestEachArmHasItsOwnCodedNotes(t *testing.T) {
@@ -57,7 +45,6 @@ func TestEachArmHasItsOwnCodedNotes(t *testing.T) {
 	canary.Strategy = StrategyStratified
 	arms := Arms{Stable: newPolicy(), Canary: canary, Share: 200_000}
 	b := newBudget(1, 100)
-	b.CodedNotes = true
 
 	r, err := arms.Decide(pressSpace(), nil, nil, b, 1)
 	if err != nil {

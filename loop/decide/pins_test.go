@@ -109,7 +109,7 @@ func TestASmallPinTakesItsShareFromTheBase(t *testing.T) {
 	r := decideForPress(t, s, p)
 
 	checkOverrides(t, s, p, r)
-	checkEqual(t, "share of the boost", mustHaveComponent(t, r, darkGear(t)).Share, withoutPin.Share)
+	checkNear(t, "share of the boost", fraction(mustHaveComponent(t, r, darkGear(t)).Share), fraction(withoutPin.Share), 1e-9)
 }
 
 func TestALargePinTakesFromBoostsOnceTheBaseIsAtItsMinimum(t *testing.T) {

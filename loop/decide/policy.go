@@ -138,8 +138,7 @@ func searchesSlices(p *Policy) bool {
 	return p.Objective == "" && p.Curriculum.Schedule != ScheduleEasyToHard
 }
 
-// FollowsFailures reports whether a policy lets results by class and outcomes on unseen samples steer. The campaign must
-// allow it too: see Budget.FollowFailures. p may be nil.
+// FollowsFailures reports whether a policy lets results by class and outcomes on unseen samples steer. p may be nil.
 func FollowsFailures(p *Policy) bool {
 	if p == nil || p.Strategy != StrategyHone {
 		return false

@@ -145,8 +145,7 @@ func (d *decision) describeSuspect(s *suspect) string {
 	finding := fmt.Sprintf("%s %s (%s)",
 		d.space.Describe(s.cell.Slice), s.objective.failsText(counts.newest.rate()), s.objective.rowsText(&counts))
 
-	// Rounds of earlier revisions keep the shorter sentence, because a replay must reproduce them byte for byte (I4).
-	if len(s.excluded) == 0 || d.budget.Revision < space.MainEffects {
+	if len(s.excluded) == 0 {
 		return finding + ", which may be chance among so many slices"
 	}
 

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"hone/loop/evidence"
@@ -63,7 +64,7 @@ func TestAProtectedSliceGetsOnlyANoteIfTheBaseHasEnoughOfIt(t *testing.T) {
 			checkNoComponent(t, r, bareHand())
 			checkAtLeast(t, "share of the slice", bareHandShare(r), c.share)
 			checkNote(t, r, "hand=bare is protected, and has")
-			checkEqual(t, "notes", len(notesWith(r)), 1)
+			checkEqual(t, "notes about the slice", len(notesWith(r, "hand=bare")), 1)
 		})
 	}
 }
@@ -162,7 +163,7 @@ func TestProtectionTakesEffectAtOnceDespiteANarrowTrustRegion(t *testing.T) {
 func fragileProtectedSlice(t *testing.T) *space.Space {
 	s := looptest.OneFactor(2)
 	for i := range 12 {
-		s.Factors = append(s.Factors, looptest.Categorical(fmt.Sprint("x", i), "a", 1., "b", 0., "c", 0., "d", 0.))
+		s.Factors = append(s.Factors, looptest.Categorical(fmt.Sprint("x", i), "a", .997, "b", .001, "c", .001, "d", .001))
 		s.Constraints = append(s.Constraints, implies(levelSet(0, 0), levelSet(i+1, 0)))
 	}
 	s.Protected = []space.Protected{{Slice: levelSlice(0, 0), Share: .1}}
@@ -203,6 +204,8 @@ func TestAFadingBoostIsKeptWhileTheProtectedSliceAroundItNeedsIt(t *testing.T) {
 		if number <= 4 {
 			e = darkBareHandFails(700)
 		}
+		// Real failures would add a replay, which lies outside the trust region.
+		e.Origin = slices.Repeat([]evidence.Origin{evidence.Synthetic}, len(e.Origin))
 
 		r := mustDecide(t, s, p, previous, e, newBudget(number, 10_000))
 

@@ -40,7 +40,7 @@ func (d *decision) addTrainingComponents(mixture []mixturePart) {
 		}
 		d.recordSamples(&mixture[i], c.Quota)
 		if c.Reason != nil {
-			c.Reason.Sentence = explain(d.space, c, d.budget.Revision)
+			c.Reason.Sentence = explain(d.space, c)
 		}
 	}
 }

@@ -91,7 +91,8 @@ func TestQuotaByGivesEvenTheRarestLevelAPositiveShare(t *testing.T) {
 	r := mustDecide(t, s, p, nil, e, b)
 
 	checkInvariants(t, s, p, nil, r, b)
-	checkEqual(t, "components of the base and one boost in three classes", len(r.Components), 6)
+	notReplayed := lists.Count(r.Components, func(c space.Component) bool { return !c.Replay })
+	checkEqual(t, "components of the base and one boost in three classes", notReplayed, 6)
 }
 
 // C6, I9.

@@ -16,7 +16,9 @@ func TestFailedRealExamplesAreReplayedEvenIfTheyAreTooFewForASearch(t *testing.T
 
 	for name, quotaBy := range withAndWithoutQuotaBy("class") {
 		t.Run(name, func(t *testing.T) {
-			r := decideWithoutAccumulating(t, s, newPolicy(), nil, e, quotaBy)
+			b := newBudget(2, 4000)
+			b.QuotaBy = quotaBy
+			r := mustDecide(t, s, newPolicy(), nil, e, b)
 
 			failed := drawnShare(t, s, r, "class", "1", "blur", "2")
 			checkBetween(t, "scenarios like the failed examples", failed, .25, .3)

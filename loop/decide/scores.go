@@ -8,60 +8,22 @@ import (
 	"hone/loop/statistics"
 )
 
-// rankedScores is the regression data from which a tilt is fitted (see tilt.go). A sample score is a model's estimate
-// of how useful a training sample is. Scores of different model versions or classes have different scales, so they are
-// replaced by their ranks within each version and stratum. A stratum is a level of one factor, typically the class.
+// rankedScores is the regression data from which the class is guessed (see guessClass). A sample score is a model's
+// estimate of how useful a training sample is. Scores have an arbitrary scale, so they are replaced by their ranks.
 type rankedScores struct {
-	// by is the stratifying factor, or -1.
-	by int
 	// A row is one scored sample. codes[f][row] is its level of factor f, and ranks[row] the rank of its score,
 	// standardised to mean 0 and variance 1.
 	codes [][]space.Code
 	ranks []float64
-	// ends holds the end index of each block. A block is the rows of one version and stratum.
-	ends []int
-	// informative marks the strata that have a block. Strata whose scores are all equal have none.
-	informative []bool
 }
 
-// rankScores ranks the scores within each model version and each level of factor by, or within each version if by is
-// -1.
-func rankScores(s *space.Space, versions []evidence.Scores, by int) *rankedScores {
-	// Without a stratifying factor, all rows are in stratum 0.
-	r := &rankedScores{by: by, codes: make([][]space.Code, len(s.Factors)), informative: make([]bool, 1)}
-	if by >= 0 {
-		r.informative = make([]bool, space.NumLevels(s, by))
+// rankScores ranks a model version's scores. The result has no rows if they are all equal.
+func rankScores(scores *evidence.Scores) *rankedScores {
+	ranks := slices.Clone(scores.Values)
+	if varies := statistics.Ranks(ranks); !varies { // replaces the scores in place
+		return &rankedScores{}
 	}
-
-	for i := range versions {
-		scores := &versions[i]
-
-		// Group the version's rows by stratum, and then rank and append each group.
-		blocks := make([][]int, len(r.informative))
-		for row := range scores.Values {
-			if by < 0 {
-				blocks[0] = append(blocks[0], row)
-			} else if code := scores.Codes[by][row]; code.IsLevel() {
-				blocks[code] = append(blocks[code], row)
-			}
-		}
-
-		for stratum, rows := range blocks {
-			ranks := evidence.Gather(scores.Values, rows)
-			varies := statistics.Ranks(ranks) // replaces the scores in place
-			if !varies {
-				continue
-			}
-			r.ranks = append(r.ranks, ranks...)
-			r.informative[stratum] = true
-			r.ends = append(r.ends, len(r.ranks))
-			for f := range r.codes {
-				r.codes[f] = append(r.codes[f], evidence.Gather(scores.Codes[f], rows)...)
-			}
-		}
-	}
-
-	return r
+	return &rankedScores{codes: scores.Codes, ranks: ranks}
 }
 
 // term returns the categorical predictor for factor f, crossed with factor within unless that is -1. It uses
@@ -88,8 +50,8 @@ func (r *rankedScores) term(s *space.Space, f, within, stride int) statistics.Te
 
 // chooseStratifier chooses the stratifying factor of a campaign without quota_by; -1 if there
 // is none. It is the factor that has no effect of its own but changes the effects of the
-// others most clearly, as the class does when scores were ranked within classes. r must
-// have a single stratum. tiltable lists the factors whose shares a tilt may change.
+// others most clearly, as the class does when scores were ranked within classes.
+// tiltable lists the factors whose shares a tilt may change.
 func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 	const (
 		maxWork       = 20_000_000 // rows times pairs of factors

@@ -180,7 +180,7 @@ var Signals = []*Signal{
 		Guide:   "campaigns.md#exact-values-and-your-own-sampler",
 		When: Condition{
 			Text:  "only with `strategy: submitted`",
-			holds: func(*Policy, *space.Budget) bool { return false },
+			holds: func(*Policy) bool { return false },
 		},
 	},
 }
@@ -189,39 +189,38 @@ var Signals = []*Signal{
 type Condition struct {
 	// Text completes "The signal applies" for a policy of that strategy.
 	Text  string
-	holds func(*Policy, *space.Budget) bool
+	holds func(*Policy) bool
 }
 
 // Holds reports whether the condition holds for a round with this policy and budget.
 func (c Condition) Holds(p *Policy, b *space.Budget) bool {
-	return p.Strategy == StrategyHone && b.Train > 0 && c.holds(p, b)
+	return p.Strategy == StrategyHone && b.Train > 0 && c.holds(p)
 }
 
-// Rounds of earlier releases must replay without a later signal, so its condition tests the budget (I4).
 var (
 	whenTilting = Condition{
 		Text:  "without an `objective`",
-		holds: func(p *Policy, _ *space.Budget) bool { return p.Objective == "" },
+		holds: func(p *Policy) bool { return p.Objective == "" },
 	}
 	whenSearching = Condition{
 		Text:  "without an `objective` or `easy-to-hard`",
-		holds: func(p *Policy, _ *space.Budget) bool { return searchesSlices(p) },
+		holds: searchesSlices,
 	}
 	whenFollowingFailures = Condition{
 		Text:  "without an `objective`, `easy-to-hard` or `failures: slices`",
-		holds: func(p *Policy, b *space.Budget) bool { return b.FollowFailures && FollowsFailures(p) },
+		holds: FollowsFailures,
 	}
 	whenReplaying = Condition{
 		Text:  "always",
-		holds: func(_ *Policy, b *space.Budget) bool { return b.Revision >= space.RealExamples },
+		holds: func(*Policy) bool { return true },
 	}
 	whenFocusing = Condition{
 		Text:  "with an `objective`",
-		holds: func(p *Policy, _ *space.Budget) bool { return p.Objective != "" },
+		holds: func(p *Policy) bool { return p.Objective != "" },
 	}
 	whenScheduled = Condition{
 		Text: "with `curriculum.share` or `easy-to-hard`, and no `objective`",
-		holds: func(p *Policy, _ *space.Budget) bool {
+		holds: func(p *Policy) bool {
 			return p.Objective == "" && (p.Curriculum.Share > 0 || p.Curriculum.Schedule == ScheduleEasyToHard)
 		},
 	}

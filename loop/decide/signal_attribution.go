@@ -15,7 +15,7 @@ import (
 // SignalOf returns the name of the signal that caused a component of a round. For a tilted base, that is the first
 // signal of the tilt. It is "" for an untilted base, for evaluation samples, and for what the user asked for.
 //
-// Before the revision space.RecordedSignals, components did not record their signal. It then follows from their other
+// The components of early releases do not record their signal. It then follows from their other
 // fields, as it does for the parts that no signal adds: the base, and those of other strategies. No other
 // function may read a component's sentence.
 func SignalOf(round *space.Round, c *space.Component) string {
@@ -96,9 +96,6 @@ func hasOwnSentence(c *space.Component, signal string) bool {
 
 // recordSignal stores a training component's signal. addedBy names the signal that added its part, if any did.
 func (d *decision) recordSignal(c *space.Component, addedBy string) {
-	if d.budget.Revision < space.RecordedSignals {
-		return
-	}
 	if !isRequested(c.Reason) {
 		c.Signal = addedBy
 	}

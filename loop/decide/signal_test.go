@@ -38,9 +38,10 @@ func TestTheGuideListsTheSignals(t *testing.T) {
 // An entry in the table is all that a signal needs to steer, to be recorded, and to be left out of the trust region.
 func TestANewSignalNeedsOnlyAnEntry(t *testing.T) {
 	const sentence = "The first level is wanted."
+	applies := true
 	added := &Signal{
 		Name: "first_level",
-		When: Condition{holds: func(_ *Policy, b *space.Budget) bool { return b.Number == 1 }},
+		When: Condition{holds: func(*Policy) bool { return applies }},
 		extend: func(d *decision, mixture []mixturePart) ([]mixturePart, error) {
 			part := mixturePart{over: space.OverBase, share: d.unusedShare(mixture), reason: untestedReason(sentence)}
 			part.cell.Slice = space.Slice{{}}
@@ -55,9 +56,9 @@ func TestANewSignalNeedsOnlyAnEntry(t *testing.T) {
 	canary.Version++
 	arms := Arms{Stable: newPolicy(), Canary: canary, Share: 200_000}
 	budget := newBudget(1, 1000)
-	budget.Revision = space.RecordedSignals
 	first := mustDecideArms(t, arms, pressSpace(), nil, nil, budget)
 	budget.Number++
+	applies = false
 	second := mustDecideArms(t, arms, pressSpace(), first, nil, budget)
 
 	caused := lists.Filter(first.Components, func(c space.Component) bool {

@@ -355,7 +355,7 @@ func (y *Yield) intervalAbove(other *Yield, expected float64) evidence.Interval 
 	}
 
 	// The total variance minus the parts' own variances leaves their covariance.
-	z := statistics.StudentQuantile(math.Inf(1)) // 1.96, the normal quantile of a 95 % interval
+	z := statistics.NormalQuantile(.025) // 1.96, for a 95 % interval
 	halfOptimism := (y.Optimism - other.Optimism) / 2
 	covarianceTerm := z * z * (y.variance(other) + halfOptimism*halfOptimism - ownVariance)
 	return evidence.Interval{

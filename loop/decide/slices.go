@@ -237,8 +237,6 @@ func (d *decision) findFailing(counts *evidence.SliceCounts) []evidence.Cell {
 		}
 	}
 
-	// Widens makes a search of grouped rows prefer a wider slice. Rounds of earlier revisions must replay without it.
-	counts.Widens = d.budget.Revision >= space.MainEffects
 	found := counts.Cover(nil, nil) // the slice search
 	for i := range found {          // convert to effective counts, which allow for groups
 		c := &found[i]

@@ -12,8 +12,8 @@ import (
 )
 
 // A round's tilt consists of odds that multiply the shares of levels in the base, so that levels whose samples
-// scored high are drawn more often. tilt_accumulation.go has the rule, and tilt_superseded.go that of early releases.
-// This file has what they share.
+// scored high are drawn more often. tilt_accumulation.go moves the odds from round to round. This file has the
+// checks of scores and tilts.
 //
 // A sample score is a model's estimate of how useful a training sample is. The strata are the levels of one factor,
 // typically the class. They keep their shares, and each may have its own odds for the other factors. A slice is
@@ -33,10 +33,7 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 		return nil
 	}
 
-	if d.budget.Accumulate {
-		return d.accumulateTilt(bans, needed)
-	}
-	return d.refitTilt(bans, needed)
+	return d.accumulateTilt(bans, needed)
 }
 
 // tryTilt gives the round a tilt, if every needed slice, every stratum and the base as a whole (the nil slice) stay
@@ -85,7 +82,7 @@ func (d *decision) noteScores(usesStale bool) {
 }
 
 // scoresAreHarmful reports whether the model has become significantly worse on real examples
-// since rounds were tilted. The permutation test cannot tell useful scores from harmful
+// since rounds were tilted. The scores alone cannot tell useful scores from harmful
 // ones, such as scores with the wrong sign; only real outcomes can.
 //
 // If so, it adds a note that begins with consequence. It also warns if the last tilted round did not help, or if there
@@ -188,13 +185,6 @@ func (d *decision) noteStrata(by int, strata []bool) {
 		d.note(roundnote.StrataWithoutScores,
 			d.space.Factors[by].Name, display.List(len(uninformative), func(i int) string { return uninformative[i] }))
 	}
-}
-
-func dot(a, b []float64) (sum float64) {
-	for i := range a {
-		sum += a[i] * b[i]
-	}
-	return sum
 }
 
 // round4 keeps four decimals, so that a stored round stays small and readable.

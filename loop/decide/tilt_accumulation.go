@@ -10,7 +10,7 @@ import (
 	"hone/loop/tilting"
 )
 
-// This file implements the tilt of campaigns with Budget.Accumulate. A tilt multiplies the shares of levels in the base
+// This file accumulates the tilt over the rounds. A tilt multiplies the shares of levels in the base
 // by odds (see tilt.go). Here each round keeps the previous round's odds and moves them a step towards the levels whose
 // samples scored high; package tilting computes the step. A tilt may have separate odds in each stratum: each level of
 // the factor Tilt.By, typically the class.
@@ -93,9 +93,6 @@ func (d *decision) previousTilt() *space.Tilt {
 	t.Factors = slices.Clone(t.Factors)
 	for i := range t.Factors {
 		t.Factors[i].Odds = lists.Map(t.Factors[i].Odds, slices.Clone)
-		if d.budget.WholeBins { // some worker cannot draw from a shape, which tilts the values inside a bin
-			t.Factors[i].Shape = nil
-		}
 	}
 	return &t
 }
@@ -144,7 +141,7 @@ func (d *decision) guessClass() int {
 	if len(d.signals.Scores) == 0 { // views are not ranked within classes
 		return -1
 	}
-	by := rankScores(d.space, d.signals.Scores[:1], -1).chooseStratifier(d.space, d.tiltable())
+	by := rankScores(&d.signals.Scores[0]).chooseStratifier(d.space, d.tiltable())
 	if by >= 0 && d.space.Factors[by].Kind == space.Numeric {
 		return -1
 	}

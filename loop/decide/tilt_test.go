@@ -11,9 +11,9 @@ import (
 	"hone/loop/space"
 )
 
-// This file specifies the tilt that new campaigns get (Budget.Accumulate): each round keeps the previous round's odds,
+// This file specifies the tilt: each round keeps the previous round's odds,
 // and moves them a step towards the levels whose samples scored high. The tests of package tilting add numeric factors,
-// views, labels and failing regions. tilt_superseded_test.go has the rule that old rounds are replayed with.
+// views, labels and failing regions.
 //
 // Without a tilt, glyphSpace gives each class 1/4 of the samples, each font 1/8 and each level of blur 1/3.
 
@@ -24,8 +24,6 @@ func newCampaignBudget(previous *space.Round) space.Budget {
 		b.Number = previous.Number + 1
 	}
 	b.QuotaBy = "class"
-	b.Revision = space.LatestRevision
-	b.Accumulate = true
 	return b
 }
 
@@ -376,6 +374,40 @@ func TestDoubtfulScoresTiltARoundWithANote(t *testing.T) {
 
 			mustBeTilted(t, r)
 			checkNote(t, r, note)
+		})
+	}
+}
+
+// A campaign that an early release began has a tilt that was fitted afresh in each round. It counts no steps, its odds
+// are not scaled to a maximum of 1, and its strata may be the bins of a numeric factor.
+func TestARefittedTiltIsTheStartOfTheAccumulatingOne(t *testing.T) {
+	for name, kind := range map[string]space.Kind{"classes": space.Categorical, "bins": space.Numeric} {
+		t.Run(name, func(t *testing.T) {
+			s := glyphSpace()
+			s.Factors[classFactor].Kind = kind
+			for l := range s.Factors[classFactor].Levels {
+				if level := &s.Factors[classFactor].Levels[l]; kind == space.Numeric {
+					level.Low = float64(l)
+					level.High = float64(l + 1)
+				}
+			}
+			decideAfter := func(previous *space.Round, e *evidence.Evidence) *space.Round {
+				return mustDecide(t, s, newPolicy(), previous, e, newBudget(previous.Number+1, 4000))
+			}
+			refitted := mustDecide(t, s, newPolicy(), nil, nil, newBudget(1, 4000))
+			refitted.Memory.Tilted = true
+			refitted.Tilt = &space.Tilt{By: new(classFactor), Floor: newPolicy().Floor, Factors: []space.TiltedFactor{
+				{Factor: fontFactor, Odds: [][]float64{{7.3891, 1, 1, 1, 1, 1, 1, .1353}}},
+			}}
+
+			kept := decideAfter(refitted, nil)
+			stepped := decideAfter(kept, scoredEvidence(t, s, 2000, 1, prefersSharp))
+
+			checkSameTilt(t, kept, refitted)
+			checkEqual(t, "steps", mustBeTilted(t, stepped).Steps, 1)
+			checkAtLeast(t, "the font that the refitted tilt favours", drawnShare(t, s, stepped, "font", "0"), .35)
+			checkAtLeast(t, "the blur that the new scores favour", drawnShare(t, s, stepped, "blur", "0"), .55)
+			checkBetween(t, "a stratum", drawnShare(t, s, stepped, "class", "2"), .24, .26)
 		})
 	}
 }

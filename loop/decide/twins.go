@@ -22,8 +22,7 @@ import (
 //	not reproduced            dropped    dropped
 func (d *decision) dropUnreproduced(objective *learningObjective, found []evidence.Cell) ([]evidence.Cell, error) {
 	e := objective.evidence
-	// Rounds of earlier revisions must replay without the test, and it needs real rows.
-	if d.budget.Revision < space.RealExamples || !slices.Contains(e.Origin, evidence.Real) {
+	if !slices.Contains(e.Origin, evidence.Real) {
 		return found, nil
 	}
 

@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"slices"
 	"testing"
 
 	"hone/loop/evidence"
@@ -35,18 +34,17 @@ func twinLine(source space.Source, rows, failures int64) evidence.Line {
 }
 
 // decideWithSixtyProbes decides a first round from blurredOnesFail.
-func decideWithSixtyProbes(t *testing.T, revision int) *space.Round {
+func decideWithSixtyProbes(t *testing.T) *space.Round {
 	t.Helper()
 	b := newBudget(1, 4000)
 	b.Evaluation.Probe = 60
-	b.Revision = revision
 	return mustDecide(t, glyphSpace(), newPolicy(), nil, blurredOnesFail(), b)
 }
 
 // decideSecondGlyphRound decides a round without probe samples.
 func decideSecondGlyphRound(t *testing.T, previous *space.Round, e *evidence.Evidence) *space.Round {
 	t.Helper()
-	return decideWithoutAccumulating(t, glyphSpace(), newPolicy(), previous, e, "")
+	return mustDecide(t, glyphSpace(), newPolicy(), previous, e, newBudget(2, 4000))
 }
 
 // decideAfterTwins decides the round after that of decideWithSixtyProbes, when the twins have been evaluated.
@@ -55,7 +53,7 @@ func decideAfterTwins(t *testing.T, twins evidence.Line) *space.Round {
 	e := blurredOnesFail()
 	e.Append(twins)
 	e.Sort()
-	return decideSecondGlyphRound(t, decideWithSixtyProbes(t, space.LatestRevision), e)
+	return decideSecondGlyphRound(t, decideWithSixtyProbes(t), e)
 }
 
 // checkVerdict checks that a round has exactly one twin test, with the given verdict.
@@ -69,7 +67,7 @@ func checkVerdict(t *testing.T, r *space.Round, want space.TwinVerdict) {
 func TestASliceThatFailsOnRealExamplesIsBoostedAndProbed(t *testing.T) {
 	slice := looptest.Slice(t, glyphSpace(), "class", "1", "blur", "2")
 
-	r := decideWithSixtyProbes(t, space.LatestRevision)
+	r := decideWithSixtyProbes(t)
 
 	checkVerdict(t, r, space.TwinUntested)
 	mustHaveComponent(t, r, slice)
@@ -156,14 +154,4 @@ func TestARoundWithoutProbesSaysHowToGetTheTwinTest(t *testing.T) {
 	r := decideSecondGlyphRound(t, nil, blurredOnesFail())
 
 	checkNote(t, r, "Set evaluation.probe")
-}
-
-// I4: the oldest stored rounds have no revision.
-func TestRevisionZeroHasNeitherTwinTestsNorReplay(t *testing.T) {
-	r := decideWithSixtyProbes(t, 0)
-
-	hasReplay := slices.ContainsFunc(r.Components, func(c space.Component) bool { return c.Replay })
-	if r.Twins != nil || r.Memory.Probed != nil || hasReplay {
-		t.Errorf("got a round with twin tests, probes or replay: %s", r.Canonical())
-	}
 }

@@ -19,7 +19,7 @@ import (
 // cannot have one, a few slices approximate it.
 
 const (
-	// unseenSentence begins the reason of those parts. In earlier revisions, SignalOf recognises them by it.
+	// unseenSentence begins the reason of those parts. In early releases' rounds, SignalOf recognises them by it.
 	unseenSentence = "Drawn where the model fails on unseen samples"
 	// maxFocusedLevels bounds the levels of quota_by under a focus, because each takes thousands of draws to normalise.
 	maxFocusedLevels = 128
@@ -136,8 +136,6 @@ func (d *decision) focusObstacle() string {
 		return "the camera varies within blocks"
 	case quotaFactor >= 0 && len(d.space.Factors[quotaFactor].Levels) > maxFocusedLevels:
 		return fmt.Sprintf("quota_by has more than %d levels", maxFocusedLevels)
-	case d.budget.WholeBins:
-		return "a worker or gate machine may run an older release"
 	}
 	return ""
 }

@@ -117,7 +117,7 @@ func (sc *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, te
 //	descendAfterGrowing  fog ∧ night      → fog ∧ night ∧ speed 4-5
 //	preferRemembered     fog ∧ speed 4-5  → fog ∧ speed 4-6, as in an earlier round
 func (sc *SliceCounts) adjustSlice(best Cell, significant []Cell, rate float64, rule DescentRule) Cell {
-	if sc.Widens && sc.grouped {
+	if sc.grouped {
 		best = widen(best, significant, rate, sc.Settings.Descent)
 	}
 

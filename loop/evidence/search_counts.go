@@ -71,8 +71,6 @@ type SliceCounts struct {
 	Remembered []space.Slice
 	// shrinks makes the search rank slices by their posterior (shrunk) rate.
 	shrinks bool
-	// Widens makes a search of grouped rows prefer a wider slice: see widen.
-	Widens bool
 
 	// hasRemoved is set once Remove has been called.
 	hasRemoved bool

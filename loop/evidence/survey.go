@@ -103,10 +103,8 @@ func (r *Rows) newSliceCounts(s *Survey, search Search) *SliceCounts {
 	}
 	counts := CountSlices(r.Space, search, lines, r.Each)
 
-	// A finding should replicate on new rows, so favour wider slices: rank them by their empirical Bayes rates, and do
-	// not split a slice of grouped rows needlessly.
+	// A finding should replicate on new rows, so favour wider slices: rank them by their empirical Bayes rates.
 	counts.shrinks = true
-	counts.Widens = true
 	return counts
 }
 

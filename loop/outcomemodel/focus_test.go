@@ -76,8 +76,6 @@ func newCampaign(t *testing.T, policyKeys string, samples uint64) *campaign {
 	c.budget = space.Budget{
 		Campaign:       "c",
 		Train:          samples,
-		Revision:       space.MainEffects,
-		Accumulate:     true,
 		KroneckerStart: 1,
 	}
 	c.decide()
@@ -378,19 +376,6 @@ func TestARoundSaysThatEqualMeasurementsCannotSteerIt(t *testing.T) {
 		c.measureAndDecide(func(point) (float64, float64) { return 0, 0 })
 
 		looptest.CheckNote(t, c.round, "are equal")
-	})
-}
-
-func TestARoundForOlderWorkersHasNoFocusAndAsksForAnUpgrade(t *testing.T) {
-	forEachObjective(t, func(t *testing.T, c *campaign) {
-		c.budget.WholeBins = true
-
-		c.measureAndDecide(lossFallsWithY)
-
-		looptest.CheckNote(t, c.round, "Upgrade")
-		if c.round.Focus != nil {
-			t.Errorf("got focus %+v, want none", c.round.Focus)
-		}
 	})
 }
 

@@ -18,7 +18,6 @@ import (
 func newTestedCampaign(t *testing.T, policyKeys string) *campaign {
 	t.Helper()
 	c := newCampaign(t, policyKeys, 200)
-	c.budget.FollowFailures = true
 	return c
 }
 
@@ -89,9 +88,8 @@ func TestClassesThatFailAlikeKeepTheirQuotas(t *testing.T) {
 
 func TestSlicesStandInForAFocusThatARoundCannotHave(t *testing.T) {
 	for cause, prepare := range map[string]func(*campaign){
-		"older release": func(c *campaign) { c.budget.WholeBins = true },
-		"sticky":        func(c *campaign) { c.space.Factors[1].Sticky = 4 },
-		"has a tilt":    func(c *campaign) { c.evidence.Scores = append(c.evidence.Scores, scoresByX(c.points)) },
+		"sticky":     func(c *campaign) { c.space.Factors[1].Sticky = 4 },
+		"has a tilt": func(c *campaign) { c.evidence.Scores = append(c.evidence.Scores, scoresByX(c.points)) },
 	} {
 		t.Run(cause, func(t *testing.T) {
 			c := newTestedCampaign(t, "")
@@ -120,7 +118,6 @@ func scoresByX(points []point) evidence.SampleScores {
 
 func TestFailuresOnUnseenSamplesDoNotSteer(t *testing.T) {
 	for name, prepare := range map[string]func(*campaign){
-		"a stored campaign":         func(c *campaign) { c.budget.FollowFailures = false },
 		"under failures: slices":    func(c *campaign) { c.policy.Failures = decide.FailuresSlices },
 		"without a boosted share":   func(c *campaign) { c.policy.Shares.Boosted = 0 },
 		"a factor with tilt: false": func(c *campaign) { c.space.Factors[2].Tilt = new(false) },

@@ -4,5 +4,6 @@
 // clients read, and as a code, which is what Hone's own code examines. Rounds before encoding version 8 have only
 // sentences; the few kinds that are examined are then recognised by their declared format.
 //
-// Stored codes and sentences must never change, because a past round is recomputed byte for byte (I4).
+// A code and its arguments must keep their meaning, because stored rounds have them. A change of a sentence needs a new
+// revision of the decision (I4).
 package roundnote

@@ -157,6 +157,7 @@ var (
 	NoObjectiveValues = declare("no_objective_values",
 		"Nothing is steered: no outcome that counts has a value for objective %s. "+
 			"Post each training sample's reward or loss with unseen: true.")
+	// ObjectivesUnsupported occurs only in stored rounds.
 	ObjectivesUnsupported = declare("objectives_unsupported",
 		"Nothing is steered: a worker or gate machine runs a release that has no objectives. Upgrade it.")
 	EqualRewards = declare("equal_rewards",
@@ -212,19 +213,4 @@ var (
 		"Factor %s is not tilted, because %s. "+overrideHint)
 	FactorRestrained = declare("factor_restrained",
 		"Factor %s does not follow the scores, which would minimise the %s of the labelled objects. "+overrideHint)
-)
-
-// The tilt of campaigns without Budget.Accumulate.
-var (
-	TiltForbidden = declare("tilt_forbidden",
-		"Nothing is tilted: the scores favour levels that the constraints all but forbid in %s.")
-	EqualScores = declare("equal_scores",
-		"Nothing is tilted: all sample scores are equal.")
-	EqualScoresInStrata = declare("equal_scores_in_strata",
-		"Nothing is tilted: within each level of %s, all sample scores are equal.")
-	ScoresUnpredictable = declare("scores_unpredictable",
-		"Nothing is tilted: the factors predict the %d sample scores no better than they predict shuffled scores "+
-			"(permutation test, %d shuffles).")
-	TiltNegligible = declare("tilt_negligible",
-		"Nothing is tilted: the effects of the factors on the sample scores are negligible.")
 )

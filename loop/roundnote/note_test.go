@@ -14,7 +14,7 @@ import (
 
 func TestANoteHasItsCodeAndFormattedArguments(t *testing.T) {
 	for _, c := range []struct{ got, want Note }{
-		{EqualScores.With(), Note{Code: "equal_scores"}},
+		{FloorIsOne.With(), Note{Code: "floor_is_one"}},
 		{WithdrawnScores.With(12, "net@3"), Note{Code: "withdrawn_scores", Args: []string{"12", "net@3"}}},
 		{CurriculumForbidden.With(0.004321), Note{Code: "curriculum_forbidden", Args: []string{"0.0043"}}},
 	} {
@@ -120,6 +120,7 @@ func TestEveryKindIsUsedWithOneArgumentForEachVerb(t *testing.T) {
 		}
 	}
 
+	used["ObjectivesUnsupported"] = true // by stored rounds
 	for name := range declared {
 		if !used[name] {
 			t.Errorf("%s is not used", name)

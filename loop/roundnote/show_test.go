@@ -92,7 +92,7 @@ func TestASentenceWithAnUnknownCodeIsShownAsStored(t *testing.T) {
 func TestProtectionsStateTheirRemedyOnce(t *testing.T) {
 	coded := []Note{
 		FactorFixed.With("size", "it determines the box"),
-		EqualScores.With(),
+		FloorIsOne.With(),
 		FactorRestrained.With("zoom", "area"),
 	}
 	want := []string{

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"gonum.org/v1/gonum/mathext"
+
 	"hone/internal/lists"
 	"hone/loop/statistics"
 )
@@ -301,8 +303,8 @@ func dirichletRatio(counts, shares []float64, n float64) float64 {
 		joint += logGamma(driftConcentration*p+count) - logGamma(driftConcentration*p) - count*math.Log(p)
 
 		// The beta-binomial likelihood of this level against all others, divided by the binomial likelihood.
-		posterior := statistics.LogBeta(driftConcentration*p+count, driftConcentration*(1-p)+n-count)
-		prior := statistics.LogBeta(driftConcentration*p, driftConcentration*(1-p))
+		posterior := mathext.Lbeta(driftConcentration*p+count, driftConcentration*(1-p)+n-count)
+		prior := mathext.Lbeta(driftConcentration*p, driftConcentration*(1-p))
 		logRatio := posterior - prior - count*math.Log(p) - (n-count)*math.Log1p(-p)
 		perLevel += math.Exp(logRatio) / float64(len(shares))
 	}

@@ -160,8 +160,7 @@ func DescribeComponent(s *Space, c *Component) string {
 }
 
 // HasChosenScenarios reports whether a round has exact values or submitted scenarios. Its training mixture then has no
-// density, so its training samples have no importance weights. Workers and gate machines of earlier releases would draw
-// other scenarios, and must not be given such a round (C25).
+// density, so its training samples have no importance weights.
 func HasChosenScenarios(r *Round) bool {
 	return slices.ContainsFunc(r.Components, func(c Component) bool { return len(c.Values)+len(c.Submitted) > 0 })
 }

@@ -27,9 +27,6 @@ func (f *Factor) Spell(p Predicate) string {
 	case f.Kind == Numeric:
 		low, _ := first.edges()
 		_, high := last.edges()
-		if f.dottedEdges { // the spelling of early revisions, for replays: see SpelledAs
-			return low + runMark + high
-		}
 		return "[" + low + "," + high + ")"
 	}
 	return first.Name + runMark + last.Name

@@ -131,7 +131,7 @@ type Round struct {
 	Twins []Twin `json:"twins,omitempty"`
 	// Notes explain which slices were not boosted, and why.
 	Notes []string `json:"notes,omitempty"`
-	// CodedNotes has the same notes as codes with arguments, if Budget.CodedNotes was set.
+	// CodedNotes has the same notes as codes with arguments. Rounds of early releases have none.
 	CodedNotes []roundnote.Note `json:"coded_notes,omitempty"`
 	// Canary is the round's canary arm, or nil: the part of the round that a policy version on trial decided. The
 	// fields above describe the rest, the stable arm, except for Components and Effective, which cover both arms.

@@ -10,7 +10,7 @@ import (
 	"hone/loop/sample"
 )
 
-// Budget specifies the samples that one round may generate, and the variant of the procedure that decides it.
+// Budget specifies the samples that one round may generate, and the inputs of its decision that no policy has.
 //
 // Three things are called pins:
 //
@@ -44,22 +44,13 @@ type Budget struct {
 	// Photographs records the recent photographs of a campaign that follows them. It changes only the round's notes.
 	Photographs []RecentPhotographs `json:"photographs,omitempty"`
 
-	// The remaining fields select the decision procedure.
-
-	// Revision selects the decision procedure, so that a stored round replays as it was
-	// decided.
+	// Revision is the [CurrentRevision] of the release that decided the round. Decide does not read it.
 	Revision int `json:"revision,omitempty"`
-	// Accumulate selects the tilt that adds each round's step to the previous round's odds, instead of fitting them
-	// afresh. All rounds of a campaign should have the same value.
-	Accumulate bool `json:"accumulate,omitempty"`
-	// Forget makes a tilt that accumulates discount its earlier steps, so that it can follow a changing deployment.
+	// Forget makes the tilt discount its earlier steps, so that it can follow a changing deployment.
 	Forget bool `json:"forget,omitempty"`
 	// TiltsByLikeness marks, with Forget, a campaign that photographs steer. Its tilt stays as it is in a round without
 	// a comparison with them, and never fades without a step.
 	TiltsByLikeness bool `json:"tilts_by_likeness,omitempty"`
-	// WholeBins keeps numeric values uniform inside their bins: it forbids a TiltedFactor.Shape, for workers that
-	// cannot draw from one.
-	WholeBins bool `json:"whole_bins,omitempty"`
 	// AfterSearch marks the first round after a search. The training set starts anew, and so does its coverage.
 	AfterSearch bool `json:"after_search,omitempty"`
 	// Deficits has, for each level of QuotaBy, the samples that earlier rounds were due to give it but did not; a
@@ -72,40 +63,36 @@ type Budget struct {
 	KroneckerStart uint64 `json:"kronecker_start,omitempty"`
 	// EvenAssets draws assets without replacement. All rounds of a campaign should have the same value.
 	EvenAssets bool `json:"even_assets,omitempty"`
-	// CodedNotes makes the round store its notes as codes too: see Round.CodedNotes.
-	CodedNotes bool `json:"coded_notes,omitempty"`
-	// KeepZeroShares exempts the levels whose target share is 0 from the policy's floor, so that they are not drawn.
-	KeepZeroShares bool `json:"keep_zero_shares,omitempty"`
 	// Block is the campaign's block size, or -1 if the round chooses one. Any value but 0 also makes the tilt allow for
 	// the correlation of samples that share a block or a sticky value.
 	Block int `json:"block,omitempty"`
-	// FollowFailures lets results by class and outcomes on unseen samples steer, if the policy allows it. All rounds of
-	// a campaign should have the same value.
+
+	// The remaining fields selected rules of earlier releases, and are stored with their rounds. Decide ignores them.
+	// See [Budget.WithCurrentRules].
+
+	Accumulate     bool `json:"accumulate,omitempty"`
+	WholeBins      bool `json:"whole_bins,omitempty"`
+	CodedNotes     bool `json:"coded_notes,omitempty"`
+	KeepZeroShares bool `json:"keep_zero_shares,omitempty"`
 	FollowFailures bool `json:"follow_failures,omitempty"`
-	// ProtectLabels makes a comparison with real images tilt all classes alike, and keep the size and number of the
-	// objects in scenes.
-	ProtectLabels bool `json:"protect_labels,omitempty"`
+	ProtectLabels  bool `json:"protect_labels,omitempty"`
 }
 
-// The revisions of the decision procedure after 0.
-const (
-	// RealExamples adds two uses of real examples: the twin test, which compares real with synthetic failures (see
-	// [Twin]), and the replay, which generates samples near the real examples on which the model failed.
-	RealExamples = 1
-	// MainEffects makes three changes:
-	//   - A failing slice of grouped rows is not split by a factor that varies within groups.
-	//   - Explanations write a run of numeric bins as an interval.
-	//   - Explanations state shares of the whole round, even if a policy on trial (a canary) decides part of it.
-	MainEffects = 2
-	// RecordedSignals sets Component.Signal, and lets classes differ in shape despite ProtectLabels.
-	RecordedSignals = 3
-	// SmallCounts rewords the reasons of slices with few new rows, or without samples. It changes no share. A server
-	// decides new campaigns with it.
-	SmallCounts = 4
-	// LatestRevision is the revision for programs that call Decide themselves. Its value is part of the public API, so
-	// that their rounds do not change.
-	LatestRevision = MainEffects
-)
+// CurrentRevision numbers the decision procedure. Raise it with any change that gives another round for the same inputs,
+// so that a replay can tell an earlier release's round from a fault (I4).
+const CurrentRevision = 5
+
+// WithCurrentRules returns the budget as this release stores it. A leader of version 0.7 takes a campaign's rules from
+// the flags of its first round, so those name the newest rules of 0.7.
+func (b Budget) WithCurrentRules() Budget {
+	b.Revision = CurrentRevision
+	b.Accumulate = true
+	b.CodedNotes = true
+	b.KeepZeroShares = true
+	b.FollowFailures = true
+	b.ProtectLabels = true
+	return b
+}
 
 // EvaluationPlan gives the number of evaluation samples per round for each source.
 type EvaluationPlan struct {
@@ -296,20 +283,6 @@ func DueSamples(c *Component, n uint64) float64 { return float64(c.Share) * floa
 
 // MaxQuotaLevels limits the levels of the quota_by factor, because every component is split once per level.
 const MaxQuotaLevels = 1_000
-
-// SpelledAs returns the space with slices formatted as in the given revision of the decision procedure. Early
-// revisions wrote "10..30" for [10,30), and their stored sentences must replay identically.
-func SpelledAs(s *Space, revision int) *Space {
-	if revision >= MainEffects {
-		return s
-	}
-	old := *s
-	old.Factors = slices.Clone(s.Factors)
-	for i := range old.Factors {
-		old.Factors[i].dottedEdges = true
-	}
-	return &old
-}
 
 // Amended reports whether the budget has single-round pins or bans.
 func (b *Budget) Amended() bool { return len(b.Pins)+len(b.Bans) > 0 }

@@ -188,8 +188,8 @@ func TestKroneckerGivesEachTrainingComponentItsOwnPoints(t *testing.T) {
 func TestSpaceWithOnlyStickyNumericFactorsNeedsNoKronecker(t *testing.T) {
 	s := cube(1)
 	s.Factors[0].Sticky = 4
-	if space.UsesKronecker(roundFrom(s, 1)) {
-		t.Error("the round would exclude older workers for nothing")
+	if roundFrom(s, 1).Components[0].KroneckerStart != 0 {
+		t.Error("the round follows the Kronecker sequence")
 	}
 }
 

@@ -125,12 +125,6 @@ func AssignKronecker(s *Space, r *Round, start uint64) {
 	}
 }
 
-// UsesKronecker reports whether a component of the round follows the Kronecker sequence. Workers and gate machines of
-// earlier releases would draw other scenarios, and must not be given such a round (C25).
-func UsesKronecker(r *Round) bool {
-	return slices.ContainsFunc(r.Components, func(c Component) bool { return c.KroneckerStart > 0 })
-}
-
 // StickyBlock describes how consecutive samples of a component share a sticky factor's value.
 type StickyBlock struct {
 	// size is the block size. The indices of each block, counted from 0, share the value.

@@ -16,13 +16,6 @@ const (
 	maxShapeWeight = 1e300
 )
 
-// Shaped reports whether either arm of the round has a TiltedFactor.Shape or a Focus. Workers and gate machines of
-// releases that predate shapes would draw different values, and must not be given such a round (C25).
-func Shaped(r *Round) bool {
-	canaryShaped := r.Canary != nil && (r.Canary.Tilt.shaped() || r.Canary.Focus != nil)
-	return r.Tilt.shaped() || r.Focus != nil || canaryShaped
-}
-
 func (t *Tilt) shaped() bool {
 	return t != nil && slices.ContainsFunc(t.Factors, func(f TiltedFactor) bool { return len(f.Shape) > 0 })
 }

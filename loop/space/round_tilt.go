@@ -30,7 +30,7 @@ type Tilt struct {
 	// of their ranks that the fitted effects explain.
 	Scores    int     `json:"scores"`
 	Explained float64 `json:"explained"`
-	// Steps counts the updates in the odds if each round builds on the last (Budget.Accumulate), and is otherwise 0.
+	// Steps counts the updates in the odds. It is 0 in the rounds of early releases, which fitted each tilt afresh.
 	Steps int `json:"steps,omitempty"`
 }
 
@@ -256,19 +256,6 @@ func (d *Distribution) Drawable(x *Feasibility, slice Slice) (bool, error) {
 // Tilted reports whether either arm of the round has a tilt. Workers from releases that predate tilts would
 // draw different scenarios and must not be given such a round.
 func (r *Round) Tilted() bool { return r.Tilt != nil || (r.Canary != nil && r.Canary.Tilt != nil) }
-
-// Revised reports whether the round uses a feature that the original decision procedure lacked. The coordinator needs
-// that to tell which version of its state can hold the round. The features are a tilt, a replay (samples near real
-// failures) and a twin test (a comparison of real with synthetic failures). Their traces in Memory, which carries state
-// from round to round, count too.
-func (r *Round) Revised() bool {
-	hasRevisedState := func(m *Memory) bool {
-		return m.Tilted || slices.ContainsFunc(m.Probed, func(p Probed) bool { return p.Twin })
-	}
-	remembered := hasRevisedState(&r.Memory) || (r.Canary != nil && hasRevisedState(&r.Canary.Memory))
-	replays := slices.ContainsFunc(r.Components, func(c Component) bool { return c.Replay })
-	return r.Tilted() || len(r.Twins) > 0 || remembered || replays
-}
 
 // TiltedLevel is a tilt's effect on the share of one level in the base.
 type TiltedLevel struct {

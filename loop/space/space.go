@@ -59,7 +59,7 @@ type Space struct {
 	// is "public" or empty.
 	Visibility string `json:"visibility,omitempty"`
 	// StoreAnswers has no effect, because the versions of a dataset of answers always share their samples. Stored
-	// spaces may have the value [AnswersOnce].
+	// spaces may have the value "once".
 	StoreAnswers string `json:"store_answers,omitempty"`
 	// Assets lists the assets that the factors draw from. It is nil without such factors, and until a server has
 	// frozen their queries.
@@ -68,9 +68,6 @@ type Space struct {
 
 // ApproveRequired is the value of Space.Approve that requires manual approval of new targets.
 const ApproveRequired = "required"
-
-// AnswersOnce is the only value of Space.StoreAnswers.
-const AnswersOnce = "once"
 
 // Factor is one dimension of a space.
 type Factor struct {
@@ -112,9 +109,6 @@ type Factor struct {
 	// Earlier is what the samples had that were generated before the space had the factor: the name of a level, or the
 	// value of a numeric factor. If it is empty, that is unknown.
 	Earlier string `json:"earlier,omitempty"`
-
-	// dottedEdges selects the earlier spelling of runs of bins: see SpelledAs.
-	dottedEdges bool
 }
 
 // Limits are the lowest and highest value that a numeric factor can ever take, such as 0 and 255 for a grey level.

@@ -14,8 +14,7 @@ const supportDraws = 10_000
 // no scenario is drawn that never occurs in deployment.
 //
 // A share of 0 need not exclude any scenario: a constraint may forbid the level anyway, and a joint table may list
-// every combination. Such a space gets the result of BaseMarginals, so that its seeds give the same samples with and
-// without [Budget.KeepZeroShares].
+// every combination. Such a space gets the result of BaseMarginals.
 func BaseWithinTarget(s *Space, floor float64) []Marginal {
 	base := BaseMarginals(s, floor)
 	target := TargetMarginals(s)

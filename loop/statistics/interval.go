@@ -15,7 +15,7 @@ func AlwaysValid(k, n float64) (lower, upper float64) {
 	const a = .5
 	const b = .5
 	const alpha = .05
-	logMixture := LogBeta(a+k, b+n-k) - LogBeta(a, b)
+	logMixture := mathext.Lbeta(a+k, b+n-k) - mathext.Lbeta(a, b)
 	excluded := func(p float64) bool {
 		logLikelihood := 0.0
 		if k > 0 {

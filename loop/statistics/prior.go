@@ -1,6 +1,10 @@
 package statistics
 
-import "math"
+import (
+	"math"
+
+	"gonum.org/v1/gonum/mathext"
+)
 
 // Prior is an empirical Bayes prior for a slice's failure rate: the distribution of the rates of all counted
 // slices around the overall rate. The observed rate of the worst of thousands of slices is inflated by
@@ -43,7 +47,7 @@ func betasAround(rate float64) (p betas) {
 			p[i].a = concentrations[i] * rate
 			p[i].b = concentrations[i] * (1 - rate)
 		}
-		p[i].logBeta = LogBeta(p[i].a, p[i].b)
+		p[i].logBeta = mathext.Lbeta(p[i].a, p[i].b)
 	}
 	return p
 }
@@ -55,7 +59,7 @@ func (p *betas) likelihood(k, n float64, weight *[components]float64) (relative 
 	for i := range relative {
 		relative[i] = math.Inf(-1)
 		if weight == nil || weight[i] > 1e-9 {
-			relative[i] = LogBeta(p[i].a+k, p[i].b+n-k) - p[i].logBeta
+			relative[i] = mathext.Lbeta(p[i].a+k, p[i].b+n-k) - p[i].logBeta
 			maxLog = max(maxLog, relative[i])
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"math"
 
 	"gonum.org/v1/gonum/mathext"
+	"gonum.org/v1/gonum/stat/combin"
+	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // BinomialTail returns P(K >= k) for n trials with probability p. The regularised incomplete beta function
@@ -31,28 +33,15 @@ func StudentTail(x, df float64) float64 {
 	return tail
 }
 
-// StudentQuantile returns the 97.5 % quantile of Student's t, from the first terms of the Cornish-Fisher
-// expansion. It is accurate to 0.01 for 10 or more degrees of freedom.
-func StudentQuantile(df float64) float64 {
-	const z = 1.959963984540054
-	return z + (z*z*z+z)/(4*df) + (5*z*z*z*z*z+16*z*z*z+3*z)/(96*df*df)
-}
+// StudentQuantile returns the 97.5 % quantile of Student's t.
+func StudentQuantile(df float64) float64 { return distuv.StudentsT{Sigma: 1, Nu: df}.Quantile(.975) }
 
-// LogBeta is the logarithm of the beta function.
-func LogBeta(a, b float64) float64 {
-	x, _ := math.Lgamma(a)
-	y, _ := math.Lgamma(b)
-	z, _ := math.Lgamma(a + b)
-	return x + y - z
-}
-
-// Choose is the number of ways to choose k of n things.
+// Choose is the number of ways to choose k of n things: 0 if k exceeds n.
 func Choose(n, k int) float64 {
-	c := 1.0
-	for i := range k {
-		c *= float64(n-i) / float64(i+1)
+	if k > n {
+		return 0
 	}
-	return c
+	return math.Round(combin.GeneralizedBinomial(float64(n), float64(k)))
 }
 
 // Ratio returns k/n, or 0 if n is 0.

@@ -85,7 +85,7 @@ func newCampaign(t *testing.T, seed uint64) *campaign {
 		t:      t,
 		space:  s,
 		policy: decide.DefaultPolicy(),
-		budget: space.Budget{Campaign: "c", Train: 600, QuotaBy: "class", Accumulate: true},
+		budget: space.Budget{Campaign: "c", Train: 600, QuotaBy: "class"},
 		random: rand.New(rand.NewPCG(seed, 1)),
 	}
 	c.policy.Name = "p"

@@ -120,8 +120,8 @@ func (g *grid) logOdds(t *space.Tilt) table {
 	return out
 }
 
-// tiltedFactor is the inverse of logOdds, apart from bounds and rounding. If wholeBins is set, it omits the shape.
-func (g *grid) tiltedFactor(logOdds table, wholeBins bool) space.TiltedFactor {
+// tiltedFactor is the inverse of logOdds, apart from bounds and rounding.
+func (g *grid) tiltedFactor(logOdds table) space.TiltedFactor {
 	f := space.TiltedFactor{Factor: g.index}
 	for _, row := range logOdds {
 		// shape starts as each cell's odds. Subtracting the maximum keeps Exp from overflowing.
@@ -141,7 +141,7 @@ func (g *grid) tiltedFactor(logOdds table, wholeBins bool) space.TiltedFactor {
 
 		best := slices.Max(odds)
 		f.Odds = append(f.Odds, lists.Map(odds, func(x float64) float64 { return rounded(max(minOdds, x/best)) }))
-		if g.parts > 1 && !wholeBins {
+		if g.parts > 1 {
 			f.Shape = append(f.Shape, shape)
 		}
 	}

@@ -143,7 +143,7 @@ func (x *stepper) fixedBecause(g *grid) string {
 
 		// Many small objects would imitate the detail of a real background.
 		isGeometry := effect.property == evidence.LabelSize || effect.property == evidence.LabelNumber
-		hasScenes := x.Budget.ProtectLabels && mean(x.Signals.Labels, evidence.LabelNumber, 1) > minSceneObjects
+		hasScenes := mean(x.Signals.Labels, evidence.LabelNumber, 1) > minSceneObjects
 		if hasViews && hasScenes && isGeometry && effect.share > minObjectShare {
 			return sceneReason(effect.property)
 		}

@@ -91,7 +91,6 @@ func TestLabelledObjectsLiftOnlyTheProtectionOfSizeAndContrast(t *testing.T) {
 func TestWholeScenesGiveNoAdviceToExtendARange(t *testing.T) {
 	for objects, wantsAdvice := range map[float64]bool{1: true, 4: false} {
 		c := newCampaign(t, 1)
-		c.budget.ProtectLabels = true
 		c.labels = map[string]measure{
 			evidence.LabelSize:   value(size),
 			evidence.LabelNumber: func([]float64) float64 { return objects },
@@ -163,7 +162,6 @@ func TestAViewDoesNotTiltAFactorThatOnlySomeClassesHave(t *testing.T) {
 
 func TestAViewOfAppearanceTiltsAllClassesAlike(t *testing.T) {
 	c := newCampaign(t, 1)
-	c.budget.ProtectLabels = true
 	signedLight := func(v []float64) float64 { return (2*v[class] - 1) * v[light] }
 
 	c.run(4, func(v []float64) float64 { return 5 * (signedLight(v) - v[size]) }, asView(1))
@@ -174,7 +172,6 @@ func TestAViewOfAppearanceTiltsAllClassesAlike(t *testing.T) {
 
 func TestAViewDoesNotTiltTheSizeOfObjectsInScenes(t *testing.T) {
 	c := newCampaign(t, 1)
-	c.budget.ProtectLabels = true
 	c.labels = map[string]measure{
 		evidence.LabelSize:   scaled(0.25, value(size)),
 		evidence.LabelNumber: func([]float64) float64 { return 3 },

@@ -3,7 +3,6 @@ package tilting
 import (
 	"hone/internal/lists"
 	"hone/loop/evidence"
-	"hone/loop/space"
 )
 
 // Real images have no labels, so a view pulls each class towards whatever resembles it. For shape that is right: a
@@ -14,7 +13,7 @@ import (
 // factorsOfShape returns the stratified factors that affect the views of shape more than those of appearance. Views
 // without a gap count too, since they still show what a factor changes. A camera frames all classes alike.
 func (x *stepper) factorsOfShape() []*grid {
-	if x.Budget.Revision < space.RecordedSignals || len(x.stratified) == 0 {
+	if len(x.stratified) == 0 {
 		return nil
 	}
 
@@ -38,10 +37,7 @@ func (x *stepper) factorsOfShape() []*grid {
 
 // viewInteractions returns the effects that may differ between strata in a view.
 func (x *stepper) viewInteractions(view *evidence.View) interactions {
-	switch {
-	case !x.Budget.ProtectLabels:
-		return interactions{grids: x.stratified}
-	case view.OfShape:
+	if view.OfShape {
 		return interactions{grids: x.ofShape, onlyShifts: true}
 	}
 	return interactions{}

@@ -145,7 +145,7 @@ func Step(in Input) Result {
 	for _, g := range x.grids {
 		logOdds := x.move(g, fits)
 		if slices.ContainsFunc(logOdds, func(row []float64) bool { return spread(row) > minSpread }) {
-			factor := g.tiltedFactor(x.capForbidden(g, logOdds), in.Budget.WholeBins)
+			factor := g.tiltedFactor(x.capForbidden(g, logOdds))
 			factor.Ranks = percentiles(g, fits)
 			factor.Failing = x.failingCells(g)
 			x.Tilt.Factors = append(x.Tilt.Factors, factor)

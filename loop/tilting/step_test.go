@@ -196,24 +196,6 @@ func TestScoresThatRiseTowardsAForbiddenLevelDoNotStallTheTilt(t *testing.T) {
 	}
 }
 
-// A shape tilts the values inside a bin. Without one, the lower bin has a mean light of 0.25.
-func TestWholeBinsKeepTheOddsAndDropTheShapes(t *testing.T) {
-	c := newCampaign(t, 1)
-	c.run(4, prefersDarkAndSmall)
-	c.budget.WholeBins = true
-	hasShape := func(f space.TiltedFactor) bool { return f.Shape != nil }
-
-	// The first of these rounds inherits the tilt, and the second takes a step.
-	for _, score := range []measure{prefersNothing, prefersDarkAndSmall} {
-		c.run(1, score)
-
-		c.checkMean("mean light", value(light), 0.24, 0.3)
-		if slices.ContainsFunc(c.round.Tilt.Factors, hasShape) {
-			t.Errorf("the tilt of round %d has a shape", c.round.Number)
-		}
-	}
-}
-
 func TestAPolicyScalesTheTilt(t *testing.T) {
 	meanLight := func(strength *float64) float64 {
 		c := newCampaign(t, 1)

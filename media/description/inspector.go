@@ -1,9 +1,7 @@
 package description
 
 import (
-	"cmp"
 	"context"
-	"math"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -47,7 +45,13 @@ func (in *Inspector) CompareWith(ctx context.Context, reference *Reference, unti
 		return Compared{}, err
 	}
 
-	generated, real, usable, err := in.describeBoth(ctx, reference, samples, framing)
+	real, err := reference.describe(ctx, &in.Describer, framing)
+	if err != nil {
+		return Compared{}, err
+	}
+	views, err := in.Views(ctx, samples, framing)
+	generated := lists.Filter(views, isReadable)
+	usable := lists.Map(views, isReadable)
 	if err != nil || len(generated) < 2 || len(real) < 2 {
 		return Compared{Usable: usable}, err
 	}
@@ -56,52 +60,4 @@ func (in *Inspector) CompareWith(ctx context.Context, reference *Reference, unti
 		Usable:    usable,
 		Unreached: neighbours.Unreached(generated, real),
 	}, nil
-}
-
-// Likeness gives each sample one score, for a tilt that does not accumulate: see [neighbours.Real.Likeness]. It
-// compares whole images. A sample without a readable image scores NaN, and so does the only readable sample of a set.
-func (in *Inspector) Likeness(
-	ctx context.Context, space *loop.Space, gating *loop.Gating, samples Set,
-) ([]float64, error) {
-	reference, err := in.Reference(ctx, space, gating)
-	if err != nil {
-		return nil, err
-	}
-	sampleSize, sampleErr := samples.medianSize()
-	realSize, realErr := reference.steering(ctx, neighbours.FramingImages).medianSize()
-	if err := cmp.Or(sampleErr, realErr); err != nil {
-		return nil, err
-	}
-
-	framing := neighbours.WholeFraming(sampleSize, realSize)
-	generated, real, usable, err := in.describeBoth(ctx, reference, samples, framing)
-	if err != nil {
-		return nil, err
-	}
-	var remaining []float64 // the scores of the usable samples
-	if len(generated) > 1 && len(real) > 0 {
-		remaining = neighbours.NewReal(real).Likeness(generated)
-	}
-
-	scores := make([]float64, len(usable))
-	for i := range scores {
-		scores[i] = math.NaN()
-		if usable[i] && len(remaining) > 0 {
-			scores[i] = remaining[0]
-			remaining = remaining[1:]
-		}
-	}
-	return scores, nil
-}
-
-// describeBoth returns the views of the usable samples, and of the real images.
-func (in *Inspector) describeBoth(
-	ctx context.Context, reference *Reference, samples Set, framing neighbours.Framing,
-) (generated, real []*neighbours.Views, usable []bool, err error) {
-	real, err = reference.describe(ctx, &in.Describer, framing)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	views, err := in.Views(ctx, samples, framing)
-	return lists.Filter(views, isReadable), real, lists.Map(views, isReadable), err
 }

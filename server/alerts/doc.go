@@ -11,7 +11,7 @@
 // # Failures
 //
 // If a subject cannot be examined, its alerts stay as they are, and the monitor tries again. A new leader examines
-// every subject once. Nothing is recorded until the cluster has the encoding version state.Alerting.
+// every subject once.
 //
 // # Rules guarded here
 //

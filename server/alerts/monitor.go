@@ -3,7 +3,6 @@ package alerts
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"strings"
@@ -139,14 +138,9 @@ func (m *Monitor) watch(ctx context.Context, source Source) {
 func (m *Monitor) subjects(source Source) (all []Subject) {
 	prefix := source.Name + "/"
 	m.options.Log.View(func(s *state.State) {
-		if s.Version() < state.Alerting {
-			return
-		}
-
 		listed := map[string]bool{}
 		for _, subject := range source.Subjects(s, time.Now()) {
 			subject.Name = prefix + subject.Name
-			subject.Revision += fmt.Sprint("/", s.Version()) // a later version stores more of an alert
 			listed[subject.Name] = true
 			all = append(all, subject)
 		}
@@ -198,13 +192,11 @@ func (m *Monitor) examine(ctx context.Context, subject *Subject, leadingSince in
 	})
 
 	var stored []state.Alert
-	var version int
 	m.options.Log.View(func(s *state.State) {
-		version = s.Version()
 		stored = lists.Filter(s.Alerts(), func(a state.Alert) bool { return a.Subject == subject.Name })
 	})
 
-	changed := reconcile(stored, findings, version, leadingSince, time.Now().UnixMicro())
+	changed := reconcile(stored, findings, leadingSince, time.Now().UnixMicro())
 	if len(changed) == 0 {
 		return nil
 	}

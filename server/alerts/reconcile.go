@@ -11,8 +11,8 @@ import (
 // leadingSince is when this node began to apply its rules.
 //
 // An alert that a finding continues keeps its Key and Since, and so its ID and any acknowledgement, even if late
-// results or an erasure change the finding. The result fits the cluster's encoding version.
-func reconcile(stored, findings []state.Alert, version int, leadingSince, now int64) (changed []state.Alert) {
+// results or an erasure change the finding.
+func reconcile(stored, findings []state.Alert, leadingSince, now int64) (changed []state.Alert) {
 	alerts := slices.Clone(stored)
 	for i := range alerts {
 		if a := &alerts[i]; !a.HasCurrentRules && isOfResults(a) {
@@ -23,7 +23,6 @@ func reconcile(stored, findings []state.Alert, version int, leadingSince, now in
 	findingOf, isKnown := match(alerts, findings, now)
 	for i := range alerts {
 		next := updated(alerts[i], findingOf[i], now)
-		next = next.ForVersion(version)
 		if next != stored[i] {
 			changed = append(changed, next)
 		}
@@ -33,7 +32,7 @@ func reconcile(stored, findings []state.Alert, version int, leadingSince, now in
 		if !isKnown[i] {
 			finding.Since = cmp.Or(finding.Since, now)
 			finding.HasCurrentRules = true
-			changed = append(changed, finding.ForVersion(version))
+			changed = append(changed, finding)
 		}
 	}
 	return changed

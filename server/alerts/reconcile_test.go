@@ -29,7 +29,7 @@ func TestALastingProblemIsOneAlertC49(t *testing.T) {
 		"it returns within the hour":     {list{alert(5, now-hour/2, "a")}, list{alert(0, 0, "a")}, list{alert(5, 0, "a")}},
 		"it returns later":               {list{alert(5, now-2*hour, "a")}, list{alert(0, 0, "a")}, list{alert(now, 0, "a")}},
 	} {
-		if got := reconcile(c.stored, c.findings, state.Alerting, now, now); !slices.Equal(got, c.want) {
+		if got := reconcile(c.stored, c.findings, now, now); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}
@@ -50,7 +50,7 @@ func period(key string, since, until int64) state.Alert {
 // examinedOn returns the stored alerts after a leader that was elected on a day has examined them.
 func examinedOn(day int64, stored, findings []state.Alert) []state.Alert {
 	all := slices.Clone(stored)
-	for _, next := range reconcile(stored, findings, state.MutingAlerts, day*microsPerDay, day*microsPerDay+1) {
+	for _, next := range reconcile(stored, findings, day*microsPerDay, day*microsPerDay+1) {
 		all = slices.DeleteFunc(all, func(a state.Alert) bool { return a.ID() == next.ID() })
 		all = append(all, next)
 	}
@@ -131,21 +131,6 @@ func TestLateResultsKeepAnAcknowledgementC49(t *testing.T) {
 		if !slices.Equal(announced(got), announced(c.want)) || len(got) != len(stored)+c.added {
 			t.Errorf("%s: the alerts are %+v", name, got)
 		}
-	}
-}
-
-func TestAnOlderClusterGetsOnlyTheFieldsThatItKnowsC25(t *testing.T) {
-	findings := []state.Alert{period(overallKey, 1, 0)}
-	findings[0].Examples = "a query"
-	const now = 2 * microsPerDay
-
-	stored := reconcile(nil, findings, state.Alerting, now, now)
-	command := state.Command{RecordAlerts: &state.RecordAlerts{Alerts: stored}}
-	if got := command.RequiredVersion(); got != state.Alerting {
-		t.Errorf("the command needs version %d", got)
-	}
-	if got := examinedOn(3, stored, findings); len(got) != 1 || got[0].Examples == "" {
-		t.Errorf("after the upgrade: %+v, want one alert with its examples", got)
 	}
 }
 

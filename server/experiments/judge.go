@@ -112,11 +112,7 @@ func (j *Judge) Reported(ctx context.Context, name, reported string) {
 // time, so that commits do not wait.
 func (j *Judge) pending(ctx context.Context) (found []subject) {
 	var names []string
-	j.node.ViewAs(ctx, func(s *state.State) {
-		if s.Version() >= state.Experiments {
-			names = s.ExperimentNames()
-		}
-	})
+	j.node.ViewAs(ctx, func(s *state.State) { names = s.ExperimentNames() })
 
 	for _, name := range names {
 		e, err := j.read(ctx, name)

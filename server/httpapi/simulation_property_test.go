@@ -39,8 +39,8 @@ func drawCampaign(seed uint64) randomCampaign {
 			pick("[night, dusk, day]", "[night, dusk, day], sticky: 2", "{night: 0.4, dusk: 0, day: 0.6}")),
 		policy: "name: p\n" + policies[seed%uint64(len(policies))],
 		campaign: fmt.Sprintf("{name: c, space: lab, policy: p, generator: shapes, seed: %d, samples: %d, rounds: 3, "+
-			"decide: propose, learn_from: [{model_line: net}] %s %s}",
-			seed, 100+random.IntN(50), pick("", ", quota_by: part", ", quota_by: part"), pick("", ", draws: separate")),
+			"decide: propose, learn_from: [{model_line: net}] %s}",
+			seed, 100+random.IntN(50), pick("", ", quota_by: part", ", quota_by: part")),
 		hasScores: random.IntN(2) == 0,
 	}
 }
@@ -131,8 +131,6 @@ func TestASimulationPredictsTheNextRound(t *testing.T) {
 			w.Must("POST", "/v1/policies", c.policy)
 			w.Must("POST", "/v1/campaigns", c.campaign)
 			w.View.Set(func(v *coordinatortest.View) { v.EvidenceOf = c.evidence })
-			w.DrawsTilts = true
-			w.DrawsShapes = seed%5 > 0
 			session := w.Join("ann")
 			w.approve()
 

@@ -59,6 +59,7 @@ func (w *World) Takes(session, worker string, u loop.Unit, millis int64) {
 	w.Stage(worker, u)
 	d := Made(worker, u)
 	d.Millis = millis
+	d.Meter = w.Meter(worker, u, millis, nil)
 	err := patiently(func() error {
 		_, err := Deliver(w.Coord, session, d)
 		return err

@@ -35,8 +35,7 @@ type World struct {
 	Log strings.Builder
 	// Problems says, for each part of the node, why it fails, or "".
 	Problems map[string]string
-	// DrawsTilts and DrawsShapes are the capabilities of the workers that join.
-	DrawsTilts, DrawsShapes bool
+	meters   meters
 
 	// Outside is the node's environment. Start sets its WrapProposal hook to apply Lose.
 	Outside replica.Hooks
@@ -291,22 +290,19 @@ var joins atomic.Uint64
 // holds are the units that the worker announces it still has.
 func (w *World) Join(name string, holds ...loop.Unit) string {
 	w.T.Helper()
+	process := fmt.Sprint("process ", joins.Add(1))
+	w.meters.start(name, process)
+
 	var id string
 	err := patiently(func() (err error) {
 		leased := make(chan loop.Lease, 1<<12)
 		id, _, err = w.Coord.Join(w.T.Context(), loop.Worker{
-			Name:        name,
-			Process:     fmt.Sprint("process ", joins.Add(1)),
-			Slots:       2,
-			Type:        "cpu",
-			Usage:       true,
-			Kronecker:   true,
-			Blocks:      true,
-			ExactValues: true,
-			Shapes:      w.DrawsShapes,
-			Tilts:       w.DrawsTilts,
-			Generators:  []loop.Generator{Shapes},
-			Holds:       holds,
+			Name:       name,
+			Process:    process,
+			Slots:      2,
+			Type:       "cpu",
+			Generators: []loop.Generator{Shapes},
+			Holds:      holds,
 		}, Into(leased))
 		w.Leased.Store(id, leased)
 		return err
@@ -398,7 +394,9 @@ func (w *World) Deliver(session, worker string, u loop.Unit) (loop.Standing, err
 // Redeliver delivers a unit without staging it again.
 func (w *World) Redeliver(session, worker string, u loop.Unit) (loop.Standing, error) {
 	w.T.Helper()
-	standing, err := Deliver(w.Coord, session, Made(worker, u))
+	d := Made(worker, u)
+	d.Meter = w.Meter(worker, u, d.Millis, nil)
+	standing, err := Deliver(w.Coord, session, d)
 	w.Settle()
 	return standing, err
 }

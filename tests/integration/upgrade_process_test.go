@@ -12,9 +12,13 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/api/leadersocket"
+	"hone/coordinator/state"
 	"hone/gate"
 	"hone/internal/ports"
+	"hone/internal/wait"
 	"hone/loop"
+	"hone/server/buildinfo"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -56,11 +60,10 @@ func (u *upgrade) command(args ...string) {
 	}
 }
 
-// The first releases read a document that starts with { as JSON, so these start with a comment.
-const upgradeSpace = "#\n{name: s, factors: [{name: light, levels: {low: 0.5, day: 0.5}}]}"
+const upgradeSpace = "{name: s, factors: [{name: light, levels: {low: 0.5, day: 0.5}}]}"
 
 func (u *upgrade) createCampaign(keys string) {
-	campaign := "#\n{name: c, space: s, policy: p, generator: g, seed: 7, max_attempts: 16, learn_from: [{model_line: net}], "
+	campaign := "{name: c, space: s, policy: p, generator: g, seed: 7, max_attempts: 16, learn_from: [{model_line: net}], "
 	u.put([]byte(upgradeSpace), []string{"name: p"}, []string{campaign + keys + "}"})
 	u.published(1)
 }
@@ -169,14 +172,12 @@ var upgradeParameters = map[string]string{
 	"privacy":   "{protected: patients, holdout: holdout}",
 }
 
-// builtInGates returns the gates that the leader has, by name and as a campaign lists them.
-func (u *upgrade) builtInGates() (names []string, list string) {
-	known, _ := u.client.GateList(u.ctx) // the first release lacks the route, and has only format and blank
-	known.Gates = append(known.Gates, api.Gate{Name: "format"}, api.Gate{Name: "blank"})
+// builtInGates returns the built-in gates that are not excluded, by name and as a campaign lists them.
+func builtInGates(excluded ...string) (names []string, list string) {
 	var entries []string
 	for _, g := range gate.BuiltIn() {
 		entry := g.Name()
-		if !slices.ContainsFunc(known.Gates, func(k api.Gate) bool { return k.Name == entry }) {
+		if slices.Contains(excluded, entry) {
 			continue
 		}
 		names = append(names, entry)
@@ -198,26 +199,20 @@ func (u *upgrade) importReferences() {
 	}
 }
 
-// C25: the documented upgrade from each release, during a campaign with all of that release's gates, publishes no
-// faulty sample. `just upgrades` builds the releases into the folder HONE_RELEASES.
-func TestUpgradeFromEachReleaseC25(t *testing.T) {
+// releaseBinary returns the program of a release's commit, which `just upgrades` builds into the folder HONE_RELEASES.
+func releaseBinary(t *testing.T, commit string) string {
 	dir := os.Getenv("HONE_RELEASES")
 	if dir == "" {
 		t.Skip("run just upgrades")
 	}
-	releases, err := os.ReadFile("../released/testdata/releases")
-	noError(t, err)
-	for line := range strings.Lines(string(releases)) {
-		commit := strings.Fields(line)[1]
-		t.Run(commit, func(t *testing.T) { upgradeFrom(t, filepath.Join(dir, "hone-"+commit)) })
-	}
+	return filepath.Join(dir, "hone-"+commit)
 }
 
-func upgradeFrom(t *testing.T, release string) {
-	nodes := []string{"n1", "n2", "n3"}
+// startCluster starts the nodes n1 to n3 of a release and a worker, and defines a gate machine.
+func startCluster(t *testing.T, release string) *upgrade {
 	addresses := []string{ports.Reserve(t), ports.Reserve(t), ports.Reserve(t)}
 	u := newUpgrade(crewOf(t, patient(t), strings.Join(addresses, ",")), release)
-	for i, name := range nodes {
+	for i, name := range []string{"n1", "n2", "n3"} {
 		args := []string{"serve", "--node", name, "--lake", u.data("lake"), "--listen", addresses[i], "--peer-listen", ports.Reserve(t)}
 		if i > 0 {
 			args = append(args, "--join", addresses[0])
@@ -229,62 +224,147 @@ func upgradeFrom(t *testing.T, release string) {
 			return await.That(i == 0 || err == nil, err)
 		})
 	}
+
 	u.define("machine", "gate", "work", "--server", u.server, "--lake", u.data("lake"), "--name", "machine")
 	u.start("worker")
+	return u
+}
 
-	// Calibration, review and gate machines came in the same release.
-	gates, list := u.builtInGates()
-	t.Log("the release has", gates)
-	calibrates := slices.Contains(gates, "artifacts")
-	keys := "samples: 420, rounds: 7, gates: [" + list + "]"
-	if calibrates {
-		u.importReferences()
-		u.start("machine")
-		u.createCampaign(keys + ", false_rejections: 0.1")
-		u.acceptQueue(api.QueueUncalibrated)
-	} else {
-		u.createCampaign(keys)
+func (u *upgrade) transferTo(name string) {
+	u.t.Helper()
+	u.await(name+" to lead", func() error {
+		cluster, err := u.client.Transfer(u.ctx, name)
+		return await.That(err == nil && cluster.Leader == name, err, cluster)
+	})
+}
+
+func (u *upgrade) awaitMachine() {
+	u.t.Helper()
+	u.await("the gate machine", func() error {
+		gates, _ := u.client.GateList(u.ctx)
+		return await.That(len(gates.Pool.Machines) > 0, gates.Pool)
+	})
+}
+
+// expectExactCampaign checks the finished campaign's quotas and seeds, and that the nodes agree at the latest version.
+func (u *upgrade) expectExactCampaign(perRound int) {
+	u.t.Helper()
+	u.await("the latest encoding version", func() error {
+		cluster, err := u.client.Cluster(u.ctx)
+		return await.That(cluster.Version == state.LatestVersion, err, cluster)
+	})
+
+	const samples = "FROM s.samples WHERE campaign = 'c'"
+	u.holds("count(*) = %d AND count(DISTINCT seed) = count(*) %s", u.round*perRound, samples)
+	u.holds("bool_and(n = %d) FROM (SELECT count(*) AS n %s GROUP BY round)", perRound, samples)
+	u.command("dataset", "verify", "c")
+	u.command("round", "replay", "c")
+	u.command("cluster", "verify")
+	u.check()
+}
+
+// C25: three nodes, a gate machine and two workers are upgraded one by one during a campaign. Each release leads the
+// other's worker and gate machine for a round. No faulty sample is published.
+func TestARollingUpgradeFromTheLatestReleaseC25(t *testing.T) {
+	releases, err := os.ReadFile("../released/testdata/releases")
+	noError(t, err)
+	words := strings.Fields(string(releases))
+	release := releaseBinary(t, words[len(words)-1])
+	u := startCluster(t, release)
+	u.define("second", "work", "--server", u.server, "--name", "second", "--generator-cmd", "g=python3 '"+u.script+"' generator")
+
+	// The gate media has another version in each release, and a machine judges no campaign with such a gate.
+	gates, list := builtInGates("media")
+	u.importReferences()
+	u.start("machine")
+	u.createCampaign("samples: 420, rounds: 7, false_rejections: 0.1, gates: [" + list + "]")
+	u.acceptQueue(api.QueueUncalibrated)
+	expectMachineToJudgeARound := func() {
+		t.Helper()
+		u.awaitMachine()
+		u.beginRound()
+		u.expectNoFaults(gates...)
+		u.holds("bool_or(judge = 'machine') FROM s.samples WHERE round = %d", u.round)
 	}
 
-	// Each server restarts during a round, and then leads.
 	u.binary = honeBinary(t)
-	for _, name := range nodes {
+	u.restart("n1")
+	u.transferTo("n1")
+	expectMachineToJudgeARound()
+
+	u.restart("machine")
+	u.restart("worker")
+	u.transferTo("n3")
+	expectMachineToJudgeARound()
+
+	// The remaining programs restart during a round.
+	u.binary = release
+	u.start("second")
+	u.binary = honeBinary(t)
+	for _, name := range []string{"n2", "n3", "second"} {
 		u.beginRound()
 		u.restart(name)
-		u.await(name+" to lead", func() error {
-			cluster, err := u.client.Transfer(u.ctx, name)
-			return await.That(err == nil && cluster.Leader == name, err, cluster)
-		})
 		u.expectNoFaults(gates...)
 	}
 
-	u.beginRound()
-	u.expectNoFaults(gates...)
-	if calibrates {
-		u.restart("machine")
-	} else {
-		u.start("machine")
-		u.importReferences()
-	}
-	u.restart("worker")
-	u.await("the new gate machine", func() error {
-		now, _ := u.client.GateList(u.ctx)
-		return await.That(now.Pool.Slots > 0, now)
-	})
-	u.beginRound()
-	u.expectNoFaults(gates...)
-
-	// The last round also has the gates that the release lacked.
-	_, list = u.builtInGates()
+	_, list = builtInGates()
 	u.command("campaign", "gates", "c", "--gates", list, "--false-rejections", "0.1", "--reason", "upgraded")
+	expectMachineToJudgeARound()
+	u.holds("count(DISTINCT round) = 6 FROM s.verdicts WHERE gate = 'artifacts'")
+	u.expectExactCampaign(60)
+}
+
+// expectRefusal waits until a process has logged the text, and stops it if it has not ended.
+func (u *upgrade) expectRefusal(p *process, text string) {
+	u.t.Helper()
+	u.await(p.name+" to say "+text, func() error {
+		log, err := os.ReadFile(p.log)
+		return await.That(strings.Contains(string(log), text), err, endOfLog(p.log))
+	})
+	_ = p.cmd.Process.Signal(syscall.SIGTERM) // or it has ended
+	p.wait(u.ctx, u.t)
+}
+
+// C25: the programs of a release before the previous one are refused with the remedy. Its cluster opens once it is
+// stopped and upgraded, even if one node is missing.
+func TestAnOlderReleaseIsUpgradedAllAtOnceC25(t *testing.T) {
+	older := releaseBinary(t, "16b16bc2")
+	u := startCluster(t, older)
+	u.createCampaign("samples: 180, rounds: 3, gates: [format]")
+	launchAlone := func(name, binary string) *process {
+		u.binary = binary
+		return launch(t, u.dir, name, u.commands[name](), nil)
+	}
+
+	// An upgraded node follows the old ones, but does not lead them. They go on without it.
+	u.stop("n2")
+	upgraded := launchAlone("n2", honeBinary(t))
+	u.await("n2 to exit", func() error {
+		_, err := u.client.Transfer(u.ctx, "n2")
+		return await.That(wait.Closed(upgraded.done), err)
+	})
+	u.expectRefusal(upgraded, "stop all nodes, upgrade them, and start them again")
 	u.beginRound()
-	u.expectNoFaults(append(gates, "labels", "alignment", "privacy")...)
-	if got := u.query("SELECT DISTINCT judge FROM s.samples WHERE round = %d", u.round); !strings.Contains(got, "machine") {
-		t.Errorf("the last round was judged by %q", got)
+	u.expectNoFaults("format")
+
+	for _, name := range []string{"worker", "n1", "n3"} {
+		u.stop(name)
 	}
-	if calibrates && u.query("SELECT count(DISTINCT round) FROM s.verdicts WHERE gate = 'artifacts'") != "6" {
-		t.Error("artifacts did not reject samples in every round after its calibration")
+	u.start("n1", "n2")
+	u.expectRefusal(launchAlone("worker", older), "upgrade Hone on this machine")
+	u.expectRefusal(launchAlone("machine", older), "upgrade Hone on this machine")
+	u.expectRefusal(launchAlone("n3", older), "start it with a")
+
+	u.binary = honeBinary(t)
+	u.start("n3", "worker")
+	u.beginRound()
+	u.expectNoFaults("format")
+	u.expectExactCampaign(60)
+}
+
+// C25: the leader admits workers and gate machines by this number.
+func TestTheReleaseOfAHelloIsThatOfTheBuild(t *testing.T) {
+	if version := buildinfo.Current().Version; !strings.HasPrefix(version, fmt.Sprintf("0.%d.", leadersocket.Release)) {
+		t.Errorf("this is version %s, but leadersocket.Release is %d", version, leadersocket.Release)
 	}
-	u.command("dataset", "verify", "c")
-	u.check()
 }

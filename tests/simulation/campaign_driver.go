@@ -170,14 +170,8 @@ func (c *campaignDriver) publish(campaign *state.Campaign, domain loopsample.Dom
 			return x.campaign == name && x.name.Domain == domain && x.name.Round >= firstRound
 		})
 		manifest := content{text: fmt.Sprintf("%s@%d\n", command.Name, command.Version)}
-		packs := map[string]bool{}
-		listsPacks := s.Version() < state.PacksInLake // older versions list the packs in the command
 		for _, x := range visible {
 			manifest.rows = append(manifest.rows, x.row)
-			if listsPacks && !packs[x.row.pack] {
-				packs[x.row.pack] = true
-				command.Packs = append(command.Packs, x.row.pack)
-			}
 		}
 
 		if t.n.view.sequence < command.Sequence || !selectionMatches(command.Selection, visible) {

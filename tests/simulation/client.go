@@ -158,7 +158,7 @@ func revoker(w *world) func(*client) {
 		request := state.Command{Revoke: command}
 
 		// Erasing a published sample leads to republishing, which is not simulated.
-		if n.state.Version() >= state.Deleting && n.state.PublishedVersions() == 0 && w.chance(0.5) {
+		if n.state.PublishedVersions() == 0 && w.chance(0.5) {
 			id := fmt.Sprint("erasure ", revocationsLeft)
 			request = state.Command{Delete: &state.Delete{
 				ID:       id,
@@ -195,22 +195,21 @@ func steerer(w *world) func(*client) {
 			}}, func(state.Event) {})
 		}
 
-		// Once the faults have stopped, only resume, so that the run can finish. Gates and terms (priority and
-		// deadline) can be changed only from the cluster version state.Halting on.
+		// Once the faults have stopped, only resume, so that the run can finish.
 		faultsStopped := w.faultsStopped()
 		switch {
 		case campaign.Steered.To == state.Paused && (faultsStopped || w.chance(0.5)):
 			steer(state.Running)
 		case faultsStopped || changesLeft == 0 || campaign.State != state.Running:
 			// Change nothing.
-		case n.state.Version() >= state.Halting && w.chance(0.3):
+		case w.chance(0.3):
 			changesLeft--
 			c.command("other gates", state.Command{ChangeGates: &state.ChangeGates{
 				Campaign: campaign.Campaign.Name,
 				Version:  campaign.Version,
 				Gates:    pick(w, [][]string{nil, {"format"}, {"blank"}}),
 			}}, func(state.Event) {})
-		case n.state.Version() >= state.Halting && w.chance(0.3):
+		case w.chance(0.3):
 			changesLeft--
 
 			// Some deadlines are in the past, and clocks jump; that must affect only the scheduling order.

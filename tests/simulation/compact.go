@@ -16,7 +16,7 @@ func (n *node) compact(reply func(response, error)) {
 	parts := n.state.Parts(pick(w, []loop.PartKind{
 		loop.SampleParts, loop.SampleParts, loop.OutcomeParts, loop.VerdictParts,
 	}), "lab")
-	if n.state.Version() < state.LatestVersion || len(parts) < 2 {
+	if len(parts) < 2 {
 		reply(nil, nil)
 		return
 	}

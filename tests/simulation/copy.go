@@ -25,13 +25,12 @@ type mark struct {
 func (t *term) markLake() {
 	id := fmt.Sprint("term ", t.number)
 	position, hasBegun := t.n.state.TenurePosition(id)
-	switch {
-	case hasBegun:
+	if hasBegun {
 		t.w.lake.marks[id] = mark{position: position, applied: t.n.applied}
 		if !t.w.reference.Includes(id, position) {
 			violation("C18: the cluster takes its own mark, of %s at %d, for a foreign one", id, position)
 		}
-	case t.n.state.Version() >= state.Tenures:
+	} else {
 		t.n.propose(state.Command{BeginTenure: &state.BeginTenure{ID: id}}, func(state.Event, error) {})
 	}
 	t.after(time.Second, "marks the lake", t.markLake)

@@ -19,7 +19,7 @@ import (
 // Later attempts are practically unique.
 func (w *world) fingerprintOf(campaign string, n loop.Name) []byte {
 	seed := w.ledger.campaign(campaign).Seed
-	if seed%3 != 0 || w.reference.Version() < state.Deduplicating {
+	if seed%3 != 0 {
 		return nil
 	}
 

@@ -70,7 +70,7 @@ func drawGatePool(seed uint64) (p gatePool) {
 func (t *term) activeMachines() (active []*gateMachine) {
 	for _, m := range t.w.pool.machines {
 		_, held := t.n.state.GateHold(m.name)
-		if !held && !t.pendingHolds[m.name] && m.downUntil <= t.w.now && t.n.state.Version() >= state.GatePool {
+		if !held && !t.pendingHolds[m.name] && m.downUntil <= t.w.now {
 			active = append(active, m)
 		}
 	}
@@ -79,7 +79,7 @@ func (t *term) activeMachines() (active []*gateMachine) {
 
 // serverJudges reports whether the server has the gates.
 func (t *term) serverJudges() bool {
-	return !t.w.pool.serverLacksGates || t.n.state.Version() < state.GatePool
+	return !t.w.pool.serverLacksGates
 }
 
 // watchMachines tells the leader when the pool's capacity has changed.
@@ -245,7 +245,7 @@ func (t *term) withdrawMisjudged() {
 		}
 
 		if len(rows) > 0 {
-			command := leader.WithdrawPassed(h, rows, t.n.state.Version())
+			command := leader.WithdrawPassed(h, rows)
 			command.Revise = false // republishing is not simulated
 			t.n.propose(state.Command{Revoke: command}, func(event state.Event, _ error) {
 				revoked, _ := event.(state.Revoked)

@@ -95,7 +95,7 @@ func newLedger(w *world) *ledger {
 	l.erasures = make(map[string][]state.RevokedSample)
 	l.view = newView()
 	l.view.onChange = l.recordRow
-	l.clusterVersion = state.FirstVersion
+	l.clusterVersion = state.MinimumVersion
 	return l
 }
 

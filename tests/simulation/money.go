@@ -51,11 +51,8 @@ func (k *worker) spend(u loop.Unit) *loop.Meter {
 	m.Campaign = u.Campaign
 	m.Millis += int64(u.Count) * millisPerSample
 	made.millis += uint64(u.Count) * millisPerSample
-	n := k.w.leader
-	if n != nil && n.leads() && n.state.Version() >= state.Usage { // older clusters cannot count it
-		m.Usage = m.Usage.Plus(loop.Usage{"tokens": uint64(u.Count) * tokensPerSample})
-		made.tokens += uint64(u.Count) * tokensPerSample
-	}
+	m.Usage = m.Usage.Plus(loop.Usage{"tokens": uint64(u.Count) * tokensPerSample})
+	made.tokens += uint64(u.Count) * tokensPerSample
 
 	k.meters[u.Campaign] = m
 	k.w.books.spent[u.Campaign] = made
@@ -72,9 +69,6 @@ func (k *worker) readings() (all []*loop.Meter) {
 
 // acknowledged records a reading whose delivery was committed.
 func (b *books) acknowledged(m *loop.Meter) {
-	if m.Usage == nil {
-		return // the cluster's version may not have had meters
-	}
 	key := meterKey{m.Process, m.Campaign}
 	b.committed[key] = cost{
 		max(b.committed[key].millis, uint64(m.Millis)),
@@ -151,7 +145,7 @@ func treasurer(w *world) func(*client) {
 	budgetsLeft := w.random.IntN(2) * w.random.IntN(4)
 	return func(c *client) {
 		n := w.randomLiveNode()
-		if n == nil || c.pending > 0 || n.state.Version() < state.Budgeting {
+		if n == nil || c.pending > 0 {
 			return
 		}
 

@@ -293,10 +293,8 @@ func (w *world) setUp() {
 		{PutPolicy: &state.PutPolicy{Policy: plainPolicy, Document: "name: plain"}},
 	}
 	followsDeployment := w.chance(0.2)
-	if followsDeployment {
-		raise := state.Command{RaiseVersion: &state.RaiseVersion{To: state.LatestVersion}}
-		w.commitEntry(encode(state.Entry{At: startTime.UnixMicro(), Commands: []state.Command{raise}}))
-	}
+	raise := state.Command{RaiseVersion: &state.RaiseVersion{To: state.MinimumVersion}} // as a leader does first (C25)
+	w.commitEntry(encode(state.Entry{At: startTime.UnixMicro(), Commands: []state.Command{raise}}))
 	for i := range 1 + w.random.IntN(2) {
 		c := w.drawCampaign(i)
 		if followsDeployment {

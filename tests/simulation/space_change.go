@@ -16,7 +16,7 @@ func spaceEditor(w *world) func(*client) {
 	changesLeft := w.random.IntN(2) * w.random.IntN(10)
 	return func(c *client) {
 		n := w.randomLiveNode()
-		if n == nil || changesLeft == 0 || c.pending > 0 || w.faultsStopped() || n.state.Version() < state.ChangingSpaces {
+		if n == nil || changesLeft == 0 || c.pending > 0 || w.faultsStopped() {
 			return
 		}
 
@@ -67,7 +67,7 @@ func continuer(w *world) func(*client) {
 	mayContinue := w.chance(0.3)
 	return func(c *client) {
 		n := w.randomLiveNode()
-		if n == nil || c.pending > 0 || n.state.Version() < state.Continuing {
+		if n == nil || c.pending > 0 {
 			return
 		}
 

@@ -132,7 +132,6 @@ func (k *worker) connect() {
 	hello := loop.Worker{
 		Name:       k.name,
 		Process:    k.process(),
-		Metered:    true,
 		Slots:      k.slots,
 		Type:       "gpu",
 		Generators: []loop.Generator{generator},
@@ -391,17 +390,13 @@ const millisPerSample = 1000
 
 // delivery returns the worker's description of a finished unit.
 func (k *worker) delivery(u loop.Unit, reading *loop.Meter) loop.Delivery {
-	d := loop.Delivery{
+	return loop.Delivery{
 		Worker:    k.name,
 		Unit:      u,
 		Generator: generator,
 		Millis:    int64(u.Count) * millisPerSample,
 		Meter:     reading,
 	}
-	if reading.Usage != nil {
-		d.Usage = loop.Usage{"tokens": uint64(u.Count) * tokensPerSample}
-	}
-	return d
 }
 
 // drop forgets a unit, and asks for more work.

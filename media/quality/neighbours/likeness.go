@@ -76,18 +76,6 @@ func NewReal(images []*Views) *Real {
 	return r
 }
 
-// Likeness scores each of at least two samples by how much denser real images are around it than the other samples: its
-// mean squared distance to the nearest samples, minus that to the nearest real images. The second term alone would
-// favour the most typical images, and so lose the variety that real images have.
-func (r *Real) Likeness(images []*Views) []float64 {
-	samples := joined(images)
-	scores := r.nearest(samples, samples, neighbourCount(len(samples)-1), true /* skipSelf */)
-	for i, d := range r.nearest(samples, r.vectors, neighbourCount(len(r.vectors)), false /* skipSelf */) {
-		scores[i] = roundScore(scores[i] - d) // so that equal images tie
-	}
-	return scores
-}
-
 // neighbourCount is the number of neighbours to average among n: 0.4 √n, and at least 2 if there are that many.
 func neighbourCount(n int) int { return min(n, max(2, int(math.Round(0.4*math.Sqrt(float64(n)))))) }
 

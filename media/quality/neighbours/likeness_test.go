@@ -26,23 +26,12 @@ func bars(random *rand.Rand, n, side int, x float64, tint color.RGBA) (out []*Vi
 
 var white, red = color.RGBA{255, 255, 255, 255}, color.RGBA{255, 90, 90, 255}
 
-// A kind of image that is typical of the real ones, but already plentiful among the samples, scores below a kind that the
-// samples lack. A kind that the real images lack scores lowest.
-func TestLikenessFavoursWhatSamplesLack(t *testing.T) {
+func TestDistancesSeeColourAcrossSizes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	real := NewReal(slices.Concat(bars(random, 40, 32, 0, white), bars(random, 10, 32, 0.25, white)))
-	scores := real.Likeness(slices.Concat(bars(random, 2, 32, 0.25, white), bars(random, 60, 32, 0, white), bars(random, 20, 32, 0.75, white)))
-	lacking, plentiful, unreal := scores[:2], scores[2:62], scores[62:]
-	if slices.Min(lacking) <= slices.Max(plentiful) || slices.Min(plentiful) <= slices.Max(unreal) {
-		t.Errorf("lacking %v, plentiful %v, unreal %v", lacking, plentiful, unreal)
-	}
-}
-
-func TestLikenessSeesColourAcrossSizes(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	scores := NewReal(bars(random, 20, 200, 0, red)).Likeness(slices.Concat(bars(random, 10, 64, 0, red), bars(random, 10, 64, 0, white)))
-	if slices.Min(scores[:10]) <= slices.Max(scores[10:]) {
-		t.Errorf("red %v, white %v", scores[:10], scores[10:])
+	real := bars(random, 20, 200, 0, red)
+	distances := NewReal(real).Distances(slices.Concat(bars(random, 10, 64, 0, red), bars(random, 10, 64, 0, white)), real)
+	if slices.Max(distances[:10]) >= slices.Min(distances[10:]) {
+		t.Errorf("red %v, white %v", distances[:10], distances[10:])
 	}
 }
 

@@ -50,7 +50,7 @@ func steer(t *testing.T, framing Framing, real []*Views, random *rand.Rand) (val
 	var views []*Views
 	for number := 1; number <= rounds; number++ {
 		recent := max(0, len(views)-comparedRounds*roundSamples)
-		budget := loopspace.Budget{Campaign: "c", Number: number, Train: roundSamples, Accumulate: true, Revision: loopspace.LatestRevision}
+		budget := loopspace.Budget{Campaign: "c", Number: number, Train: roundSamples}
 		round, err := decide.Decide(&space, &policy, previous, compared(scenarios[recent:], views[recent:], real), budget, random.Uint64())
 		if err != nil {
 			t.Fatal(err)

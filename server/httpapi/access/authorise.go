@@ -118,14 +118,10 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 // owners (owners.go) have set by then.
 func (r *request) attribute(ctx context.Context, c huma.Context, path string) (_ context.Context, space string) {
 	op := c.Operation()
-	var version string
-	// An entry may have a space and a version only once the cluster's encoding has these fields (C25).
-	if r.guard.node.EncodingVersion() >= state.TracingSpaces {
-		if slices.Contains(postPaths, op.Path) {
-			space = clip(c.Query("space"))
-		}
-		version = clip(c.Param("version"))
+	if slices.Contains(postPaths, op.Path) {
+		space = clip(c.Query("space"))
 	}
+	version := clip(c.Param("version"))
 
 	stated, _ := url.PathUnescape(c.Header("Hone-Author")) // a malformed header names nobody
 	return replica.WithRequest(ctx, func() state.Request {

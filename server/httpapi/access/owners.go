@@ -223,11 +223,6 @@ func (r *request) checkOrClaim(ctx context.Context, kind route.Kind, name, decla
 		Assignment: state.Assignment{Kind: kind, Name: name, Owner: owner},
 		Previous:   o.assigned,
 	}
-	if r.guard.node.EncodingVersion() < state.Claiming { // some nodes cannot read a claim yet (C25)
-		_, err := r.guard.node.Propose(ctx, state.Command{AssignOwner: assign})
-		return err
-	}
-
 	r.claim = assign
 	assign.New = !o.nameInUse
 	return nil

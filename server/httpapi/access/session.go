@@ -64,12 +64,7 @@ func (g *Guard) newCookie(caller *principal) http.Cookie {
 
 	if caller != nil {
 		expires := time.Now().Add(sessionLifetime)
-		text := fmt.Sprintf("%s.%t.%d", caller.TokenID, caller.readOnly, expires.Unix())
-		g.node.View(func(s *state.State) {
-			if s.Version() >= state.SigningOn {
-				text += fmt.Sprintf("_%d", expires.Nanosecond()/1000)
-			}
-		})
+		text := fmt.Sprintf("%s.%t.%d_%d", caller.TokenID, caller.readOnly, expires.Unix(), expires.Nanosecond()/1000)
 		cookie.Value = g.sign(text)
 		cookie.MaxAge = int(sessionLifetime.Seconds())
 	}
@@ -85,7 +80,7 @@ func (g *Guard) verifyCookie(value string) (principal, reason) {
 	}
 
 	var seconds, micros int64
-	_, _ = fmt.Sscanf(parts[2], "%d_%d", &seconds, &micros) // in the form without microseconds, they stay 0
+	_, _ = fmt.Sscanf(parts[2], "%d_%d", &seconds, &micros) // the signature vouches for the form
 	expires := time.Unix(seconds, 1000*micros)
 	tokenID := parts[0]
 	stored, ok := g.token(tokenID)

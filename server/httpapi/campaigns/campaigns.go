@@ -103,7 +103,7 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 	// If the campaign exists, the request is a retry, and is accepted on any date and whatever its generator produces.
 	isNew := !c.campaignExists(ctx, campaign.Name)
 	if err == nil && isNew {
-		err = cmp.Or(checkEndDate(&campaign), c.checkCode(ctx, campaign.Generator))
+		err = cmp.Or(checkDraws(&campaign), checkEndDate(&campaign), c.checkCode(ctx, campaign.Generator))
 	}
 	if err == nil && isNew {
 		err = c.Coordinator.Incompatibility(&campaign)
@@ -138,7 +138,7 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 		PolicyVersion: policy.version,
 		From:          from,
 
-		FastFingerprints: c.hasFastFingerprints(ctx),
+		FastFingerprints: true,
 	}
 	var event state.Event
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) },
@@ -351,4 +351,13 @@ func (c *routes) checkCode(ctx context.Context, generator string) (err error) {
 		}
 	})
 	return err
+}
+
+// checkDraws rejects the separate draws that only stored campaigns may have.
+func checkDraws(campaign *loop.Campaign) error {
+	if campaign.Draws != loop.DrawsSeparate {
+		return nil
+	}
+	return invalid.Errorf("draws", "a new campaign cannot have separate draws").
+		WithRemedy("remove the key; joint draws cover the factors more evenly")
 }

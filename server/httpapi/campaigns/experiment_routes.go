@@ -3,9 +3,7 @@ package campaigns
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
-	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -70,7 +68,7 @@ func (c *routes) putExperiment(ctx context.Context, in *route.Body[api.Experimen
 		training = new(state.Training(plan.Training))
 	}
 	var terms *state.ExperimentTerms
-	if plan.Terms != nil && c.Node.EncodingVersion() >= state.FixedTerms { // a later heartbeat repeats them
+	if plan.Terms != nil {
 		terms = experiments.EncodeTerms(plan.Terms)
 	}
 	_, err := c.Node.Propose(ctx, state.Command{PutExperiment: &state.PutExperiment{
@@ -84,13 +82,6 @@ func (c *routes) putExperiment(ctx context.Context, in *route.Body[api.Experimen
 		Training: training,
 		Terms:    terms,
 	}})
-
-	// During an upgrade, the migration's record stands in, if it has all that the plan has (C25).
-	hasOneSeedOfControl := plan.Seeds == 1 && plan.Training.Before == ""
-	isMigratable := hasOneSeedOfControl || slices.Equal(plan.Arms, []string{arms.Control, arms.Hone})
-	if errors.Is(err, loop.ErrConflict) && c.Node.EncodingVersion() < state.Experiments && isMigratable {
-		return plan, nil
-	}
 	if err == nil {
 		c.Judge.Reported(ctx, plan.Experiment, plan.State)
 	}

@@ -23,10 +23,6 @@ import (
 // images to compare samples with. A reference is pinned to one version, so that later versions do not change the gate.
 // The exception is the photographs of a campaign that follows deployment (C48).
 
-// versionWithMedia is the first encoding version whose nodes all have the gate media. An older node could judge none of
-// the campaign's samples if it became the leader (C25).
-const versionWithMedia = 12
-
 // addMediaGate gives a campaign's document the gate media, whatever gates it lists. The repeated document of a stored
 // campaign that lacks the gate stays as it is, so that it is still a duplicate.
 func (c *routes) addMediaGate(ctx context.Context, campaign *loop.Campaign) {
@@ -34,8 +30,6 @@ func (c *routes) addMediaGate(ctx context.Context, campaign *loop.Campaign) {
 	c.View(ctx, func(s *state.State) {
 		if first, exists := s.FirstGates(campaign.Name); exists {
 			isNeeded = slices.Contains(first, mediafile.Gate)
-		} else if len(s.NodesBehind(versionWithMedia)) > 0 {
-			isNeeded = false
 		}
 	})
 	if isNeeded {
@@ -232,13 +226,4 @@ func amendedGates(a *state.Amendment) string {
 		}
 	}
 	return cmp.Or(humanize.List(gates), "none") + humanize.Optional(", with false_rejections %g", a.FalseRejections)
-}
-
-// hasFastFingerprints reports whether a new campaign gets version 3 of the gate duplicates. While a node or a connected
-// gate machine lacks that version, it gets version 2, so that they can all judge its samples (C25).
-func (c *routes) hasFastFingerprints(ctx context.Context) bool {
-	isActive := false
-	c.View(ctx, func(s *state.State) { isActive = s.Version() >= state.FastFingerprints })
-	pool, hasPool := c.Gates.(route.GatePool)
-	return isActive && (!hasPool || pool.HasFastFingerprints())
 }

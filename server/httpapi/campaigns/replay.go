@@ -160,6 +160,8 @@ func (c *routes) replayRound(ctx context.Context, in *RoundPath) (api.Replay, er
 		Evidence:   api.EvidenceNone,
 		Sequence:   decided.Sequence,
 		ReplayedBy: api.Build{Version: c.Version, Architecture: runtime.GOARCH},
+
+		EarlierRules: inputs.budget.Revision < space.CurrentRevision,
 	}
 	if decided.Build != "" || decided.Architecture != "" {
 		out.DecidedBy = &api.Build{Version: decided.Build, Architecture: decided.Architecture}

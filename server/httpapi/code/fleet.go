@@ -136,8 +136,6 @@ func (c *routes) candidates(ctx context.Context, in *CodePath) (out code.Candida
 		out.IsNeeded = s.RunningGenerators()[in.Generator]
 	})
 	switch {
-	case c.Node.EncodingVersion() < state.SendingCode:
-		return out, loop.NotFound("generator", "the cluster stores no code until all its nodes are upgraded")
 	case code.IsIdentity(in.Generator) && stored.Space != in.Name:
 		return out, loop.NotFound("generator", "space %s has no code of generator %q", in.Name, in.Generator)
 	case stored.Space == "": // the caller asks who would run its code

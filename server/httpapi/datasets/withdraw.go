@@ -48,7 +48,7 @@ func (c *routes) withdrawUnits(ctx context.Context, in *withdrawUnitsRequest) (a
 				return err
 			}
 			for i := range samples {
-				command.Samples = append(command.Samples, state.NewRevokedSample(&samples[i], c.Node.EncodingVersion()))
+				command.Samples = append(command.Samples, state.NewRevokedSample(&samples[i]))
 			}
 		}
 		return nil
@@ -61,9 +61,8 @@ func (c *routes) revoke(
 	ctx context.Context, why api.Steer, addSamples func(*state.Revoke) error,
 ) (out api.Withdrawn, err error) {
 	for tries := 0; ; tries++ {
-		command := state.Revoke{Author: why.Author, Reason: why.Reason}
-		// Have the affected dataset versions republished with replacements, if all nodes can read that request (C25).
-		command.Revise = c.Node.EncodingVersion() >= state.Revising
+		// Revise has the affected dataset versions republished with replacements.
+		command := state.Revoke{Author: why.Author, Reason: why.Reason, Revise: true}
 		if err := addSamples(&command); err != nil || len(command.Samples)+len(command.Imported) == 0 {
 			return out, err
 		}
@@ -136,7 +135,7 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 			command.Imported = append(command.Imported, state.ImportedSample{Dataset: k.Campaign, Name: k.Name})
 			continue
 		}
-		command.Samples = append(command.Samples, state.NewRevokedSample(&k, c.Node.EncodingVersion()))
+		command.Samples = append(command.Samples, state.NewRevokedSample(&k))
 	}
 
 	return nil

@@ -253,7 +253,7 @@ func (s *traceSearch) withdrawCommitted(committed []loop.KeptSample) map[compone
 		committedIndices[key] = append(committedIndices[key], name.Index)
 		if !sample.Imported {
 			command.Withdraw.Samples = append(command.Withdraw.Samples,
-				state.NewRevokedSample(&sample, s.Node.EncodingVersion()))
+				state.NewRevokedSample(&sample))
 		} else {
 			s.imported[sample.Digest] = true
 			s.importedInto[sample.Digest] = lists.AppendUnique(s.importedInto[sample.Digest], sample.Campaign)

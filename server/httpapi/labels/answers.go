@@ -90,7 +90,6 @@ type publication struct {
 	answers    state.Answers
 	previous   state.DatasetVersion
 	lastNumber int
-	storesOnce bool
 	originals  map[int]state.DatasetVersion // the versions of dataset, by number
 	awaited    []state.DatasetVersion       // those of its awaited examples
 
@@ -120,7 +119,6 @@ func (p *publication) run(ctx context.Context) (string, error) {
 		p.previous, _ = s.Dataset(p.answers.Name, 0)
 		p.lastNumber = s.LastVersion(p.answers.Name)
 		isPublished = s.ArePublished(&p.answers)
-		p.storesOnce = s.Version() >= state.SharingAnswers
 		p.awaited = s.DatasetVersions(queuename.Awaited(p.dataset))
 
 		p.originals = map[int]state.DatasetVersion{}
@@ -175,7 +173,7 @@ func (p *publication) buildRows(ctx context.Context) ([]loop.SampleRow, error) {
 
 		// The previous version has the labels that were current when it was published.
 		isUnchanged := source.isAnswered && example.Label.At < p.previous.At
-		if isUnchanged && p.storesOnce && !p.previous.IsWithdrawn(source.name) {
+		if isUnchanged && !p.previous.IsWithdrawn(source.name) {
 			shared = append(shared, loop.SampleRow{Name: source.name, Digest: source.Digest, Address: source.address})
 			continue
 		}

@@ -231,13 +231,11 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsR
 		ID:       in.Body.ID,
 		Exported: in.Body.Exported,
 		AsTasks:  in.Body.AsTasks,
+		Restore:  in.Body.Restore,
 	}
-	c.View(ctx, func(s *state.State) {
-		if in.statedAuthor != command.Author && s.Version() >= state.ProtectingLabels {
-			command.StatedAuthor = in.statedAuthor
-		}
-		command.Restore = in.Body.Restore && s.Version() >= state.KeepingCorrections // until then, Overrule implies it
-	})
+	if in.statedAuthor != command.Author {
+		command.StatedAuthor = in.statedAuthor
+	}
 
 	for i, label := range in.Body.Labels {
 		answer, err := answerOf(invalid.Index("labels", i), &label)

@@ -342,7 +342,7 @@ func (c *routes) buildCommand(ctx context.Context, in *recordRequest, names []lo
 				Queues:     e.queuedFor(),
 			}
 			if command.Verdict != loop.ReviewAccept && sample.RejectedBy == "" {
-				sample.Provenance = state.NewProvenance(e.row.Generator, e.row.Gates, c.Node.EncodingVersion())
+				sample.Provenance = state.Provenance{Generator: e.row.Generator, Gates: e.row.Gates}
 			}
 
 			sample.Calibration, err = q.calibration(ctx, e)

@@ -44,7 +44,7 @@ func setAuthor(input reflect.Value, name string) {
 // RecordAudit adds a request to the audit log, for a change that is not a command of its own. A failure is only logged,
 // because the change happens regardless.
 func RecordAudit(ctx context.Context, node *replica.Node, log *slog.Logger) {
-	if !node.ShouldAudit(ctx) {
+	if !replica.ShouldAudit(ctx) {
 		return
 	}
 	if _, err := node.Propose(ctx, state.Command{Note: &state.Note{}}); err != nil {

@@ -40,8 +40,6 @@ type ConfigurableGates interface {
 type GatePool interface {
 	// Describe lists the gates and the machines, and the slots that the queues want.
 	Describe(queues []loop.GateQueue) api.GateList
-	// HasFastFingerprints reports whether all connected machines support loop.Gating.FastFingerprints.
-	HasFastFingerprints() bool
 }
 
 // Descriptions has the descriptions of images that the gates and the tilt have cached. Package description

@@ -47,9 +47,12 @@ func (c *routes) storeDocument(ctx context.Context, document []byte, why api.Bec
 
 	var previous state.SpaceVersion
 	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
-		put := &state.PutSpace{Space: frozen.Space, Document: string(frozen.Document), Next: 1, Reason: why.Reason}
-		if s.Version() >= state.Observing { // clients always name an author, which earlier versions cannot store
-			put.Author = why.Author
+		put := &state.PutSpace{
+			Space:    frozen.Space,
+			Document: string(frozen.Document),
+			Next:     1,
+			Author:   why.Author,
+			Reason:   why.Reason,
 		}
 		previous, _ = s.Space(space.Name, 0)
 		if previous.Space != nil {
