@@ -78,7 +78,7 @@ secure:
 sso *args:
     .ci/keycloak {{args}}
 
-# Upgrade a cluster from each release, during a campaign with every built-in gate; builds the releases on first use.
+# Upgrade a cluster from the latest release during a campaign, and try an older one; builds both on first use.
 upgrades *args:
     .ci/upgrades {{args}}
 

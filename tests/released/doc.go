@@ -28,7 +28,7 @@
 // testdata/commit. To record the behaviour of a further command, add it to tests/integration/testdata/generators.yaml.
 //
 // testdata/releases lists each release's version and commit. The script rejects a version that is in the committed
-// list, and `just upgrades` tests a rolling upgrade from each commit.
+// list, and `just upgrades` tests a rolling upgrade from the last commit.
 package released
 
 import "embed"
