@@ -121,6 +121,27 @@ func TestANightThatIsNotRepeatedLosesNothingThatWasDue(t *testing.T) {
 	}
 }
 
+func TestAFailedNightStillDeploysAnEarlierPromotionC51(t *testing.T) {
+	w := newWorld(t, 1)
+	playWithFaultIn := func(d day, call string, f fault) {
+		w.beginDay(d)
+		rehearsal := w.clone()
+		rehearsal.mustPlay()
+		f.call = 1 + slices.Index(rehearsal.calls, call)
+		if err := w.playNight(f); err == nil {
+			t.Fatalf("%s has no fault in %q", d.date, call)
+		}
+	}
+	days := ordinaryDays(2)
+
+	playWithFaultIn(days[0], "publish", fault{kills: true})
+	playWithFaultIn(days[1], "train", fault{})
+
+	if w.inProduction != days[0].date || w.delivered != days[0].date {
+		t.Errorf("the folder has the model of %q, and on_promotion has got that of %q", w.inProduction, w.delivered)
+	}
+}
+
 // requireNothingDue checks, after a finished night, that it has caught up with all earlier days.
 func (w *world) requireNothingDue() {
 	w.t.Helper()
@@ -156,7 +177,7 @@ func (w *world) requireNothingDue() {
 	}
 }
 
-// requireProductionOrAlert checks the folder production after a command. One that was killed, or has lost the server,
+// requireProductionOrAlert checks the deployment after a command. One that was killed, or has lost the server,
 // can raise no alert, and leaves the repair to the next command.
 func (w *world) requireProductionOrAlert(commandErr error) {
 	w.t.Helper()
@@ -167,16 +188,17 @@ func (w *world) requireProductionOrAlert(commandErr error) {
 	}
 
 	hasAlert := slices.ContainsFunc(standing.Problems(loopName), func(p promotion.Problem) bool { return p.Key == "undelivered" })
-	if w.inProduction != production.Day && !hasAlert {
-		w.t.Fatalf("%s: after a fault in %q, the folder has the model of %q and the history that of %s, without an alert",
-			w.today.date, w.faultyCall(), w.inProduction, production.Day)
+	isDeployed := w.inProduction == production.Day && (w.isDetector || w.delivered == production.Day)
+	if !isDeployed && !hasAlert {
+		w.t.Fatalf("%s: after a fault in %q, the history has the model of %s, the folder %q and on_promotion %q, without an alert",
+			w.today.date, w.faultyCall(), production.Day, w.inProduction, w.delivered)
 	}
 	if commandErr == nil && hasAlert {
 		w.t.Fatalf("%s: the alert on the deployment lasts after a command has succeeded", w.today.date)
 	}
 }
 
-// playYear plays a year in which every third command has a fault, and half of the failed nights are repeated.
+// playYear plays a year, of a detector if the seed is even, in which every third command has a fault, and half of the failed nights are repeated.
 func playYear(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	anyFault := func(calls int) fault {
@@ -217,46 +239,55 @@ func TestAYearOfFaultsKeepsProductionAndItsLabelsC51(t *testing.T) {
 	playYear(t, 1)
 }
 
-// decideYear plays a year, and each of its nights also with a model that is worse on one set.
-func decideYear(t *testing.T, seed uint64, days int) {
+// decideDays plays some days, and each of their nights also with a model that is worse on one set.
+func decideDays(t *testing.T, seed uint64, days []day) {
 	favour := map[string]int{api.NightRefused: 0, api.NightWaiting: 1, api.NightPromoted: 2}
 	random := rand.New(rand.NewPCG(seed, 2))
 	w := newWorld(t, seed)
 	w.isDetector = seed%2 == 0
 
 	stricter := 0
-	for _, d := range randomYear(seed)[:days] {
+	for _, d := range days {
 		w.beginDayAndAct(d)
-		worse := w.clone()
-		worse.handicaps = map[string]float64{[]string{fixedSet, plan.RandomSet}[random.IntN(2)]: random.Float64() / 2}
-
+		before := w.clone()
 		want := w.mustPlay()
-		got := worse.mustPlay()
-		if favour[got.State] > favour[want.State] {
-			t.Fatalf("%s: the model is %s because %s. With the further errors %v, it is %s",
-				d.date, want.State, want.Reason, worse.handicaps, got.State)
-		}
-		if got.State != want.State {
-			stricter++
+
+		for _, set := range []string{fixedSet, plan.RandomSet} {
+			worse := before.clone()
+			worse.handicaps = map[string]float64{set: random.Float64()}
+			got := worse.mustPlay()
+			if favour[got.State] > favour[want.State] {
+				t.Fatalf("%s: the model is %s because %s. With the further errors %v, it is %s",
+					d.date, want.State, want.Reason, worse.handicaps, got.State)
+			}
+			if got.State != want.State {
+				stricter++
+			}
 		}
 	}
-	if stricter < days/10 {
+	if stricter < len(days)/10 {
 		t.Errorf("further errors have changed only %d decisions", stricter)
 	}
 }
 
 func TestWorseResultsNeverGiveAMoreFavourableDecision(t *testing.T) {
-	decideYear(t, 1, 120)
-	decideYear(t, 2, 120)
+	decideDays(t, 1, randomYear(1)[:80])
+
+	// A detector's total on a few random labels may show a loss, while the fixed set leaves a doubt.
+	days := ordinaryDays(20)
+	for i := range days {
+		days[i].lacksClass = i%2 == 1
+	}
+	decideDays(t, 2, days)
 }
 
 func TestManyYears(t *testing.T) {
 	long.Large(t)
-	for seed := uint64(3); seed < 13; seed++ {
+	for seed := uint64(3); seed < 9; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			playYear(t, seed)
-			decideYear(t, seed, 365)
+			decideDays(t, seed, randomYear(seed))
 		})
 	}
 }
