@@ -1,5 +1,7 @@
 // Package simplex solves linear programs whose origin is feasible, which is all that the scheduler needs. It is fast
 // for a few hundred constraints and always returns a feasible solution, which is suboptimal if the step limit is hit.
+// gonum's solver takes about 100 times as long for the scheduler's smallest programs, and more for larger ones
+// (BenchmarkAgainstGonum). It also has no step limit, and had not solved one program of 22 rows after a minute.
 //
 // It implements the bounded-variable primal simplex method on a condensed tableau. Each step picks the nonbasic
 // variable with the greatest gain and increases it until it, or a basic variable, reaches a bound. Upper bounds need no

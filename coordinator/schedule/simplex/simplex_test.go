@@ -1,10 +1,13 @@
 package simplex
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
+	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/mat"
 	"gonum.org/v1/gonum/optimize/convex/lp"
 )
@@ -41,40 +44,75 @@ func gain(p *Programme, x []float64) (sum float64) {
 	return sum
 }
 
+// randomProgramme has n variables and m rows, in which the given share of the coefficients is not 0.
+func randomProgramme(r *rand.Rand, n, m int, density float64) Programme {
+	var p Programme
+	for range n {
+		p.AddVariable(r.NormFloat64(), 1+3*r.Float64())
+	}
+	for range m {
+		row := p.AddRow(2 * r.Float64())
+		for j := range row {
+			if r.Float64() < density {
+				row[j] = r.NormFloat64()
+			}
+		}
+	}
+	return p
+}
+
+// lossByGonum returns the negated optimum. gonum needs equalities, so each limit and each finite bound gets a slack.
+func lossByGonum(p *Programme) (float64, error) {
+	n := len(p.Objective)
+	equalities := Programme{Objective: p.Objective, Rows: slices.Clone(p.Rows), Limits: slices.Clone(p.Limits)}
+	for j, bound := range p.Upper {
+		if !math.IsInf(bound, 1) {
+			equalities.AddRow(bound)[j] = 1
+		}
+	}
+
+	m := len(equalities.Rows)
+	a := mat.NewDense(m, n+m, nil)
+	basis := make([]int, m)
+	for i, row := range equalities.Rows {
+		copy(a.RawRowView(i), row)
+		basis[i] = n + i
+		a.Set(i, basis[i], 1)
+	}
+	costs := make([]float64, n+m)
+	floats.ScaleTo(costs[:n], -1, p.Objective)
+
+	loss, _, err := lp.Simplex(costs, a, equalities.Limits, 1e-10, basis)
+	return loss, err
+}
+
+func BenchmarkAgainstGonum(b *testing.B) {
+	for _, rows := range []int{20, 40} {
+		p := randomProgramme(rand.New(rand.NewPCG(1, 2)), 2*rows, rows, 0.1)
+		b.Run(fmt.Sprintf("%d rows/own", rows), func(b *testing.B) {
+			for b.Loop() {
+				if _, optimal := p.Solve(20 * rows); !optimal {
+					b.Fatal("the solution is not optimal")
+				}
+			}
+		})
+		b.Run(fmt.Sprintf("%d rows/gonum", rows), func(b *testing.B) {
+			for b.Loop() {
+				if _, err := lossByGonum(&p); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
 // Random programmes gain what gonum's solver finds, and the answer keeps to all limits; also
 // where it is cut short.
 func TestAgainstGonum(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
-		n, m := 1+r.IntN(6), 1+r.IntN(6)
-		p := Programme{}
-		for range n {
-			p.Objective, p.Upper = append(p.Objective, r.NormFloat64()), append(p.Upper, 1+3*r.Float64())
-		}
-
-		for range m {
-			row := make([]float64, n)
-			for j := range row {
-				row[j] = r.NormFloat64()
-			}
-			p.Rows, p.Limits = append(p.Rows, row), append(p.Limits, 2*r.Float64())
-		}
-
-		// Equalities for gonum: each limit and each bound has a slack.
-		a, b, c, basis := mat.NewDense(m+n, 2*n+m, nil), make([]float64, m+n), make([]float64, 2*n+m), make([]int, m+n)
-		for i := range m + n {
-			if i < m {
-				a.SetRow(i, append(append([]float64{}, p.Rows[i]...), make([]float64, n+m)...))
-				b[i] = p.Limits[i]
-			} else {
-				a.Set(i, i-m, 1)
-				b[i], c[i-m] = p.Upper[i-m], -p.Objective[i-m]
-			}
-			basis[i] = n + i
-			a.Set(i, basis[i], 1)
-		}
-
-		want, _, err := lp.Simplex(c, a, b, 1e-10, basis)
+		p := randomProgramme(r, 1+r.IntN(6), 1+r.IntN(6), 1)
+		want, err := lossByGonum(&p)
 		if err != nil {
 			t.Fatal(err)
 		}
