@@ -76,7 +76,7 @@ type Head struct {
 	Erased int64 `json:"erased,omitempty"`
 	// Withdrawn counts the further rows that are left out, because their samples were withdrawn.
 	Withdrawn int64 `json:"withdrawn,omitempty"`
-	// RecordKeys is set if JSON lines repeat the keys of a record at their top level. Up to version 0.4 they did not.
+	// RecordKeys is set for JSON lines, which repeat the keys of a record. An export without it cannot be resumed.
 	RecordKeys bool `json:"record_keys,omitempty"`
 	// TrainFolder is set if the classes of an image folder are in train, beside val.
 	TrainFolder bool `json:"train_folder,omitempty"`

@@ -290,7 +290,6 @@ func (f *Folder) newExport(client *api.Client, header api.RowsHeader, progress P
 	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
 	e.target.head.Dataset = header.Dataset
 	e.target.head.Format = f.Format
-	e.target.head.RecordKeys = f.Format == "jsonl"
 	e.quotaBy = f.ClassFactor
 	e.warn = f.Warn
 	e.isForTraining = true

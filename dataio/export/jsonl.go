@@ -50,9 +50,7 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", item.row.Key, err)
 		}
-		if w.e.target.head.RecordKeys {
-			liftRecord(values, item.sample.Members)
-		}
+		liftRecord(values, item.sample.Members)
 
 		for key, value := range values {
 			if repaired := withoutLoneSurrogates(value); repaired != nil { // nil if there are none

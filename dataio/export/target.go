@@ -176,7 +176,6 @@ func (t *target) close() error {
 
 // checkHead returns a conflict error unless the existing export has the same head.
 func (t *target) checkHead(existing Head) error {
-	t.head.RecordKeys = existing.RecordKeys // all shards of an export have the same keys
 	t.head.TrainFolder = t.head.TrainFolder || existing.TrainFolder
 	switch {
 	case existing == t.head:
