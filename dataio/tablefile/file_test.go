@@ -340,7 +340,7 @@ func TestTableRefusals(t *testing.T) {
 		{"a.csv", "label,correct\ncaf\xe9,true\n", ReadOptions{}, `a.csv: line 2 is not UTF-8: save the file as UTF-8 (in Excel, as "CSV UTF-8"`},
 		{"a.csv", "label,correct\n" + strings.Repeat("nut,true\n", 50_000) + "caf\xe9,true\n", ReadOptions{}, "a.csv: line 50002 is not UTF-8"},
 		{"a.json", "{\"label\": \"caf\xe9\"}", ReadOptions{}, "a.json: line 1 is not UTF-8"},
-		{"a.txt", utf16(t, unicode.BigEndian, unicode.IgnoreBOM, "a,b\n1,2\n"), ReadOptions{}, "a.txt: line 1 is not UTF-8"},
+		{"a.txt", utf16(t, unicode.BigEndian, unicode.IgnoreBOM, "a,b\n1,2\n"), ReadOptions{}, "a.txt: line 1 has a zero byte"},
 		{"a", "\x00\x01\x02", ReadOptions{}, "neither text nor in a supported binary format"},
 		{"a.csv", "light,correct\nday,1\n", ReadOptions{Columns: []string{"lihgt=text"}}, `--column: there is no column "lihgt" (did you mean "light"?`},
 		{"a.csv", "light,correct\nday,1\n", ReadOptions{Columns: []string{"light=colour"}}, `"colour" is not a column kind (a kind is number`},

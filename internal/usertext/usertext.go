@@ -56,9 +56,13 @@ func (v *validator) Read(p []byte) (int, error) {
 	// A zero byte is valid UTF-8, but in a text it is a part of UTF-16 that lacks its byte order mark.
 	valid, _, hasZero := bytes.Cut(p[:n], []byte{0})
 	v.line += bytes.Count(valid, []byte("\n"))
-	if hasZero || errors.Is(err, encoding.ErrInvalidUTF8) {
+	switch {
+	case hasZero:
+		v.err = fmt.Errorf("line %d has a zero byte: remove it. If it has many, the text %w", v.line, ErrEncoding)
+	case errors.Is(err, encoding.ErrInvalidUTF8):
 		v.err = fmt.Errorf("line %d %w", v.line, ErrEncoding)
-		return len(valid), v.err
+	default:
+		return n, err
 	}
-	return n, err
+	return len(valid), v.err
 }
