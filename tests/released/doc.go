@@ -10,8 +10,8 @@
 //	                           draws of command generators
 //	testdata/stored/N.*        a server's directory and a snapshot, with  TestReleasedData
 //	                           the encoding version N
-//	testdata/projects/*        a half-finished project, and how its       TestReleasedProjects
-//	                           release finishes it
+//	testdata/projects/*        a half-finished project, and how it        TestReleasedProjects
+//	                           ends; anew, if its terms are outdated
 //
 // Tests without a folder are in tests/integration, which can start a complete server.
 //
