@@ -85,7 +85,9 @@ func (r *checkRun) prepareCheck(ctx context.Context) error {
 	r.ws.Entry.Name = "check-" + r.ws.Entry.Suffix
 	r.ws.Trainer.CheckData = r.data.CheckTrainingData
 	r.ws.Trainer.TemporaryDir = workspace.CheckResultsDir
-	if _, err := rescue.Mark(workspace.CheckResultsDir); err != nil { // the trainer may move the user's files into {results}
+
+	// The trainer may move the user's files into {results}.
+	if _, err := rescue.Mark(workspace.CheckResultsDir); err != nil {
 		return err
 	}
 

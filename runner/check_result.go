@@ -49,7 +49,7 @@ func (r *checkRun) tryTrainer(ctx context.Context) ([]SetResult, error) {
 	ownSets := []string{model.ModelLine, loop.EvaluationSet(model.ModelLine)}
 	bySet := map[string]SetResult{}
 	for _, metric := range append(metrics, space.CriterionCorrect, loop.MetricLoss) {
-		figures, err := r.ws.SetFigures(ctx, r.ws.Space.Name, model, metric)
+		figures, err := r.ws.SetFigures(ctx, model, metric)
 		if err != nil {
 			return nil, err
 		}

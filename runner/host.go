@@ -106,7 +106,8 @@ func (r *hostRun) startHostedWorker(ctx context.Context) (stop func(), err error
 	if err != nil {
 		return nil, err
 	}
-	return r.ws.StartWorker(ctx, workspace.WorkerOptions{IsLent: true, OpenStore: r.openDigestStore, OnEdit: r.ws.OutdateEntry})
+	options := workspace.WorkerOptions{IsLent: true, OpenStore: r.openDigestStore, OnEdit: r.ws.OutdateEntry}
+	return r.ws.StartWorker(ctx, options)
 }
 
 // openDigestStore is openStore for hone make. That command keeps no copies of samples, but it continues its earlier

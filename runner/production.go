@@ -208,7 +208,7 @@ func (r *productionRun) startFurtherWorker(ctx context.Context, hosted *Hosted) 
 func (r *productionRun) startUnchangedWorker(
 	ctx context.Context, c *loop.Campaign,
 ) (stop func(), changed string, err error) {
-	declared, _ := r.ws.DeclaredInputs() // a missing one is a change
+	declared, _ := r.ws.DeclaredInputs() // a missing input is a change
 	changed, err = r.ws.Sources.FirstGeneratorEdit(r.ws.Entry.Files, r.ws.Entry.Data)
 	changed = cmp.Or(changed, project.FirstChanged(r.ws.Entry.Declared, declared))
 	if changed != "" || err != nil {
@@ -225,7 +225,8 @@ func (r *productionRun) startUnchangedWorker(
 	options := workspace.WorkerOptions{
 		IsLent:    true,
 		OpenStore: r.checkExperimentStore,
-		OnEdit:    func(context.Context, *codesend.Session, string) error { return workspace.ErrOutdated }, // the history stays
+		// An edit leaves the history as it is.
+		OnEdit: func(context.Context, *codesend.Session, string) error { return workspace.ErrOutdated },
 	}
 	if r.ws.IsGuest {
 		options.SpoolDir = embedded.GuestDir

@@ -49,7 +49,7 @@ func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverUR
 		}
 	}
 
-	embedded.UnpublishAddress() // a killed run leaves it
+	embedded.UnpublishAddress() // a killed run leaves its address
 	return onStoppedServer(ctx, stderr, keep, action)
 }
 

@@ -67,7 +67,7 @@ func (s *schedule) overlappingSets(ctx context.Context, model api.Model) ([]stri
 	query := func(schema string) string {
 		return queries.Text("tested_examples", schema, model.ModelLine, model.Version)
 	}
-	examples, err := workspace.QueryRows[checks.Example](ctx, s.ws.Client, s.ws.BaseCampaign.Space, model.Sequence, query)
+	examples, err := workspace.QueryRows[checks.Example](ctx, s.ws, model.Sequence, query)
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"hone/internal/humanize"
 )
 
-// settleName confirms or replaces the name that chooseEntry gave. It takes over the previous entry's name if that run
+// settleName confirms or replaces the name that ChooseEntry gave. It takes over the previous entry's name if that run
 // failed before its first sample, and otherwise tells the user why the project has another name. It needs the
 // generator's version, so the worker must have started.
 func (r *experimentRun) settleName(ctx context.Context) error {

@@ -47,13 +47,14 @@ func (r *experimentRun) prepareLike(ctx context.Context) error {
 		return nil
 	}
 
-	put, err := r.data.FitCamera(ctx, r.ws.Campaigns.FirstCampaign(), r.ws.Entry.SpaceVersion, r.ws.Entry.Reference(), r.ws.Entry.Suffix)
+	entry := r.ws.Entry
+	put, err := r.data.FitCamera(ctx, r.ws.Campaigns.FirstCampaign(), entry.SpaceVersion, entry.Reference(), entry.Suffix)
 	if err != nil {
 		return err
 	}
 	if _, err := r.ws.Client.PutSpace(ctx, r.ws.SpaceFile.Text); err != nil {
 		return err
 	}
-	r.ws.Entry.Camera.Space = humanize.Versioned(put.Name, put.Version)
+	entry.Camera.Space = humanize.Versioned(put.Name, put.Version)
 	return r.ws.History.Save()
 }

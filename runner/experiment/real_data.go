@@ -23,7 +23,11 @@ func (r *experimentRun) askForLabels(ctx context.Context) error {
 	if err := r.ws.Campaigns.SubmitSpace(ctx); err != nil {
 		return err
 	}
-	asker := labelrequest.Asker{Project: r.ws.Project, Session: r.data.PhotoSession(), TrainingPaths: r.ws.Sources.TrainingPaths()}
+	asker := labelrequest.Asker{
+		Project:       r.ws.Project,
+		Session:       r.data.PhotoSession(),
+		TrainingPaths: r.ws.Sources.TrainingPaths(),
+	}
 	if err := asker.Ask(ctx); err != nil {
 		return fmt.Errorf("labels: %w", err)
 	}

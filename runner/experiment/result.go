@@ -61,7 +61,7 @@ func (r *Result) Description() *report.Experiment { return r.description }
 // Fields returns the run's cost, files and commands, each after its name. Some may be empty.
 func (r *Result) Fields() []string {
 	took := ""
-	if r.Cost != nil { // an interrupted run has none
+	if r.Cost != nil { // an interrupted run has no cost
 		took = r.Cost.String()
 	}
 	return []string{
@@ -223,7 +223,7 @@ func (r *experimentRun) fetchVerdicts(ctx context.Context, name string) (*Result
 		Campaign:        first.Campaign,
 		ControlCampaign: first.Control,
 	}
-	if r.ws.Before != "" { // its data do not come from the space
+	if r.ws.Before != "" { // the data of before do not come from the space
 		return result, nil
 	}
 	return result, r.warnOfUnequalStarts(ctx, first)
@@ -232,7 +232,7 @@ func (r *experimentRun) fetchVerdicts(ctx context.Context, name string) (*Result
 // isFinished reports whether earlier runs have trained all arms of a seed.
 func (r *experimentRun) isFinished(ctx context.Context, seed int) bool {
 	for _, campaign := range r.ws.CampaignsOf(arms.SeedName(r.ws.Entry.Name, seed)) {
-		if len(r.ws.Entry.Invocations[campaign]) == 0 { // no run has trained it
+		if len(r.ws.Entry.Invocations[campaign]) == 0 { // no run has trained this arm
 			return false
 		}
 		if missing, err := r.ws.Trainer.MissingRound(ctx, campaign); err != nil || missing > 0 {
@@ -300,7 +300,7 @@ func noVerdictError(p *project.Project, err error) error {
 		return fmt.Errorf("compare the models: %w", err)
 	case problem.Field == "query": // such as a timeout on a busy machine
 		return fmt.Errorf("the query that compares the models failed: %s. Run the same command again", problem.Problem)
-	case problem.Field == "verdict": // it has a remedy of its own
+	case problem.Field == "verdict": // the error has a remedy of its own
 		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
 	case p.IsScript:
 		return fmt.Errorf("there is no verdict: %s. In both arms, the script must list the same examples", problem.Problem)

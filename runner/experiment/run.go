@@ -19,7 +19,7 @@ import (
 
 // Run takes a project to its verdict. It calls show while the server is still running.
 func Run(ctx context.Context, options workspace.Options, show func(*Result) error) error {
-	workDir, _ := os.Getwd() // without it, the second run fails
+	workDir, _ := os.Getwd() // after an error, the second run fails
 	hasWarmDifference, err := runOnce(ctx, options, show)
 	if !hasWarmDifference || ctx.Err() != nil {
 		return err
@@ -162,7 +162,7 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 
 // page returns the address of the experiment in the web UI.
 func (r *experimentRun) page() string {
-	server := r.ws.Client.Servers.Turn()[0] // the one that responded last
+	server := r.ws.Client.Servers.Turn()[0] // the server that responded last
 	if r.ws.Train == "" {
 		return server + "/campaigns/" + r.ws.Entry.Name
 	}
@@ -237,7 +237,8 @@ func (r *experimentRun) prepare(ctx context.Context) error {
 		r.ws.Campaigns.PinSpace()
 		r.ws.Entry.Declared, err = r.ws.DeclaredInputs()
 	}
-	if err == nil && r.ws.Entry.Photographs == "" && r.ws.HasRunSetup && !foundAfterSetup { // the setup may have changed them
+	mayHaveOtherPhotographs := r.ws.HasRunSetup && !foundAfterSetup // the setup may have changed their folder
+	if err == nil && r.ws.Entry.Photographs == "" && mayHaveOtherPhotographs {
 		err = r.data.FindPhotographs(ctx)
 	}
 	r.ws.Entry.Photographs = cmp.Or(r.ws.Entry.Photographs, r.data.Photographs.Dataset)

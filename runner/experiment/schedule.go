@@ -71,7 +71,7 @@ func (s *schedule) trainAll(ctx context.Context) error {
 						return err
 					}
 				}
-				if arm == arms.LabelsAlone { // its data get the size and the classes of the control's
+				if arm == arms.LabelsAlone { // this arm's data get the size and the classes of the control's
 					if err := s.ws.Follower.AwaitEnd(starting, s.record.pair(arm, seed).Control); err != nil {
 						return err
 					}
@@ -225,7 +225,7 @@ func (s *schedule) endJob(j project.Job, stamps map[string]project.Stamp, succee
 		return nil
 	}
 	s.ws.Entry.SharedCheckpoint = shared
-	s.ws.PrintWarning(project.SharedCheckpointWarning(shared)) // recordEdits adds it to the result
+	s.ws.PrintWarning(project.SharedCheckpointWarning(shared)) // recordEdits adds the warning to the result
 	return s.ws.History.Save()
 }
 
@@ -240,7 +240,8 @@ func (s *schedule) lastModel(ctx context.Context, campaign string) (api.Model, e
 			return model, nil
 		}
 	}
-	return api.Model{}, noVerdictError(s.ws.Project, invalid.Errorf("", "the training job of %s posted no outcomes", campaign))
+	cause := invalid.Errorf("", "the training job of %s posted no outcomes", campaign)
+	return api.Model{}, noVerdictError(s.ws.Project, cause)
 }
 
 func (s *schedule) newJob(campaign, arm string, seed int) project.Job {

@@ -60,7 +60,7 @@ func (r *experimentRun) warnOfDeclinedLevels(ctx context.Context, c *api.Campaig
 		return nil
 	}
 
-	levels, err := workspace.QueryRows[declinedLevel](ctx, r.ws.Client, r.ws.BaseCampaign.Space, status.Sequence, func(schema string) string {
+	levels, err := workspace.QueryRows[declinedLevel](ctx, r.ws, status.Sequence, func(schema string) string {
 		return queries.Text("declined_levels", schema, c.Name, strings.Join(columns, ", "),
 			decline.Prefix, r.ws.BaseCampaign.MaxAttempts-1)
 	})

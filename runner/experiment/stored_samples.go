@@ -37,7 +37,7 @@ func (r *experimentRun) openStore(ctx context.Context, generator *embedded.Gener
 // closeStore ends the use of the store. With --keep, the user may have erased samples; if that check fails, the next
 // run repeats it.
 func (r *experimentRun) closeStore(ctx context.Context) {
-	_ = r.ws.Reuse.Prune(ctx) // after an interruption, the next run does it
+	_ = r.ws.Reuse.Prune(ctx) // after an interruption, the next run prunes
 	r.ws.Reuse.Close()
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), trainer.StopGrace)

@@ -57,7 +57,7 @@ func (s *schedule) warnOfFirstModel(ctx context.Context, j project.Job) error {
 		return nil
 	}
 
-	counts, err := workspace.QueryRows[int](ctx, s.ws.Client, s.ws.BaseCampaign.Space, models[0].Sequence, func(schema string) string {
+	counts, err := workspace.QueryRows[int](ctx, s.ws, models[0].Sequence, func(schema string) string {
 		return queries.Text("steering_outcomes", schema, j.Campaign, aggregate.WholeSet)
 	})
 	if err == nil && counts[0] == 0 {

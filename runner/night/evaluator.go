@@ -123,7 +123,7 @@ func (e *evaluator) IsTrainedOn(ctx context.Context, night *api.Night, evalSet s
 	if err != nil {
 		return false, err
 	}
-	copied, err := workspace.QueryRows[string](ctx, e.ws.Client, e.name, status.Sequence, func(string) string {
+	copied, err := workspace.QueryRows[string](ctx, e.ws, status.Sequence, func(string) string {
 		return queries.Text("overlapping_sets", e.name, night.Day)
 	})
 	return slices.Contains(copied, humanize.Unversioned(evalSet)), err
@@ -138,7 +138,7 @@ func (e *evaluator) Figures(ctx context.Context, night *api.Night, evalSet strin
 
 	model := api.Model{ModelLine: e.name, Version: night.Day, Sequence: status.Sequence}
 	for _, metric := range headlineMetrics(e.ws.Project) {
-		rows, err := e.ws.SetFigures(ctx, e.name, model, metric.Name)
+		rows, err := e.ws.SetFigures(ctx, model, metric.Name)
 		if err != nil {
 			return nil, err
 		}

@@ -137,8 +137,12 @@ func (g *generator) Generate(
 		err = g.ws.Campaigns.Create(ctx, name, document) // it resumes a campaign that exists
 	}
 	if err == nil && before.Ended() && before.Round < round {
-		extension := api.Extend{Samples: new(before.Samples + g.ws.Nightly.Samples), Rounds: &round, Version: before.Version}
-		extension.Steer = api.Steer{Author: nightAuthor, Reason: "the night of " + g.day}
+		extension := api.Extend{
+			Samples: new(before.Samples + g.ws.Nightly.Samples),
+			Rounds:  &round,
+			Version: before.Version,
+			Steer:   api.Steer{Author: nightAuthor, Reason: "the night of " + g.day},
+		}
 		_, err = g.ws.Client.ExtendCampaign(ctx, name, extension)
 	}
 	if err != nil {

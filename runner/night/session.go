@@ -61,7 +61,8 @@ func readProject(ctx context.Context, options workspace.Options) (workspace.Requ
 	if err != nil {
 		return workspace.Request{}, err
 	}
-	return workspace.Request{Project: p, Options: options, Purpose: workspace.ForLoop, Connection: connection}, p.CheckNightly()
+	opening := workspace.Request{Project: p, Options: options, Purpose: workspace.ForLoop, Connection: connection}
+	return opening, p.CheckNightly()
 }
 
 // open calls use with the project's loop. It uses the project's server also while another command keeps that server up,

@@ -11,7 +11,7 @@ import (
 	"hone/runner/workspace"
 )
 
-// logTerminal is the terminal of a night. It writes into the session's log, and keeps the warnings for the result.
+// logTerminal is the terminal of a night. It writes into the night's log, and keeps the warnings for the result.
 type logTerminal struct {
 	photos.Terminal
 	ws *workspace.Workspace

@@ -34,7 +34,7 @@ func (d *Data) ReadKnownExamples(ctx context.Context, seeds int) {
 
 	var likeness struct{ Reference string }
 	if d.ws.BaseCampaign.TiltBy == loop.LikenessGate {
-		_ = json.Unmarshal(d.ws.BaseCampaign.GateSetups[loop.LikenessGate].Parameters, &likeness) // the server checks them
+		_ = json.Unmarshal(d.ws.BaseCampaign.GateSetups[loop.LikenessGate].Parameters, &likeness) // the server checks the parameters
 	}
 
 	dataset := cmp.Or(d.ws.Entry.Photographs, likeness.Reference)

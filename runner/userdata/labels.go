@@ -57,6 +57,6 @@ func (d *Data) AwaitsLabels() bool {
 	if key == nil || key.Ask == 0 {
 		return false
 	}
-	_, err := labelled.Read(key.Folder, d.ws.Reading("")) // readLabels reports other errors
+	_, err := labelled.Read(key.Folder, d.ws.Reading("")) // ReadLabels reports other errors
 	return !project.Exists(key.Folder) || errors.Is(err, labelled.ErrNoLabels)
 }

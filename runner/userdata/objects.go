@@ -16,7 +16,7 @@ import (
 // This file lets the boxes or masks under the key like, or else under labels, steer Hone's arm.
 
 // chooseObjects adds the labelled objects to the terms of a new experiment, and says which photographs steer. It follows
-// readLabels, which refuses test images.
+// ReadLabels, which refuses test images.
 func (d *Data) chooseObjects(ctx context.Context) error {
 	terms := &d.ws.Entry.Terms.Objects
 	switch {

@@ -100,7 +100,7 @@ func (d *Data) showEvaluationSets() error {
 
 	for _, evalSet := range lists.SortedKeys(d.ws.Script.GroundTruth) {
 		name := d.ws.Script.GroundTruth[evalSet]
-		if !project.Exists(name) { // the training may write it
+		if !project.Exists(name) { // the training may write the set
 			continue
 		}
 		set, err := groundtruth.Read(name, d.ws.Reading(evalSet))
@@ -127,7 +127,7 @@ func (d *Data) showValidation(name string) error {
 		return err
 	}
 	if d.ws.Script.Format == "files" {
-		if err := set.ReadMasks(); err != nil { // the trainer may pair them by itself
+		if err := set.ReadMasks(); err != nil { // the trainer may pair images and masks by itself
 			d.ws.Notef("Hone cannot check the masks of %s: %v.", name, err)
 		}
 	}
@@ -182,7 +182,7 @@ func (d *Data) showSet(key, name string, set *realdata.Set) {
 	}
 
 	d.noteRealSet("%s: read %s as %s.", key, d.ws.Path(name), set.Summary())
-	if d.ws.Script.Format == "jsonl" && records.IsTable(name) { // the files beside it are unrelated
+	if d.ws.Script.Format == "jsonl" && records.IsTable(name) { // the files beside the table are unrelated
 		return
 	}
 	notes, warnings := set.Remarks()

@@ -45,12 +45,12 @@ func (w *Workspace) findShared(ctx context.Context, photographs string) (name st
 	if len(candidates) == 0 || err != nil {
 		return "", none, err
 	}
-	if err := w.RunSetup(ctx); err != nil { // a clone lacks the files that it writes
+	if err := w.RunSetup(ctx); err != nil { // a clone lacks the setup's files
 		return "", none, err
 	}
 
 	own := w.SummariseSources(photographs)
-	var obstacle string // that of the newest
+	var obstacle string // why the newest experiment does not match
 	for _, e := range candidates {
 		terms, err := StoredTerms(ctx, w.Client, e.Experiment)
 		if err != nil {

@@ -12,10 +12,11 @@ import (
 
 // NewPreview returns the printer of the first samples.
 func (w *Workspace) NewPreview() *console.Preview {
-	if w.Script.Format == "yolo" || w.Script.Format == "coco" { // only the objects have classes
-		return &console.Preview{Masks: w.Masks.MaskMeaning, Gates: w.BaseCampaign.Gates, Notef: w.Notef}
+	preview := &console.Preview{Masks: w.Masks.MaskMeaning, Gates: w.BaseCampaign.Gates, Notef: w.Notef}
+	if w.Script.Format != "yolo" && w.Script.Format != "coco" { // in those formats, only the objects have classes
+		preview.ClassFactor = w.ClassFactor()
 	}
-	return &console.Preview{ClassFactor: w.ClassFactor(), Masks: w.Masks.MaskMeaning, Gates: w.BaseCampaign.Gates, Notef: w.Notef}
+	return preview
 }
 
 // WatchFirstSamples prints the first samples of a campaign that the built-in generator or a fleet generates. Those of

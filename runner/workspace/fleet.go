@@ -55,7 +55,7 @@ func (w *Workspace) joinFleet(ctx context.Context, options WorkerOptions) (_ *co
 		stopFollowing()
 		w.LacksWorkers = fleet.IsAbandoned()
 		w.Sources.HasUnrecordedCalls = w.Sources.HasUnrecordedCalls || fleet.HasUsedCopies()
-		_, _ = inputs.Close() // without its record, the next run takes the trainer's output for an input
+		_, _ = inputs.Close() // after a failure, the next run takes the trainer's output for an input
 	}, nil
 }
 

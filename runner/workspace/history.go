@@ -44,10 +44,12 @@ func (w *Workspace) ChooseEntry(ctx context.Context, photographs string, anyPhot
 		if err := w.pausePrevious(ctx); err != nil {
 			return err
 		}
-		if err := os.RemoveAll(embedded.WorkerDir); err != nil { // it may hold undelivered samples of the other sources
+		if err := os.RemoveAll(embedded.WorkerDir); err != nil { // the folder may hold undelivered samples of the other sources
 			return err
 		}
-		if err := w.SetUpAndSubmit(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
+
+		// The setup's files must be those of this version, also after an edit was undone.
+		if err := w.SetUpAndSubmit(ctx); err != nil {
 			return err
 		}
 	}

@@ -67,7 +67,7 @@ func (w *Workspace) RunSetup(ctx context.Context) error {
 	}
 	w.HasRunSetup = true
 	defer activity.Begin("Running the setup")()
-	defer w.Sources.AfterSetup() // so that the files it wrote count as outputs, not as the user's edits
+	defer w.Sources.AfterSetup() // the setup's files then count as outputs, not as the user's edits
 	return w.Trainer.RunSetup(ctx)
 }
 

@@ -120,7 +120,8 @@ func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
 		tonight.Comparisons = append(tonight.Comparisons, lists.Map(gate.Sets, newComparison)...)
 	}
 
-	doubt := cmp.Or(e.Fixed.Doubt, humanize.Optional("it cannot be compared with the model in production: %s", e.whyUndecided()))
+	uncompared := humanize.Optional("it cannot be compared with the model in production: %s", e.whyUndecided())
+	doubt := cmp.Or(e.Fixed.Doubt, uncompared)
 	if e.IsTrainedOnFixed {
 		doubt = "its training data have examples of the fixed set: remove them from what the generator reads"
 	}

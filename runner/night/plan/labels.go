@@ -66,7 +66,9 @@ func (h *History) MeasuringLabels(tonight *api.Night, labelled []Photograph) []P
 		return nil
 	}
 
-	recent := lists.Filter(labelled, func(p Photograph) bool { return p.IsRandom && (change == nil || p.Day >= change.Day) })
+	recent := lists.Filter(labelled, func(p Photograph) bool {
+		return p.IsRandom && (change == nil || p.Day >= change.Day)
+	})
 	lists.SortByDescending(recent, func(p Photograph) string { return p.Day })
 	return lists.Head(recent, maxRandomLabels)
 }
