@@ -245,14 +245,9 @@ func (s *schedule) lastModel(ctx context.Context, campaign string) (api.Model, e
 }
 
 func (s *schedule) newJob(campaign, arm string, seed int) project.Job {
-	return project.Job{
-		Server:     cmp.Or(s.ws.SharedURL, s.ws.ServerURL),
-		Campaign:   campaign,
-		Arm:        arm,
-		Seed:       s.ws.JobSeed(seed),
-		FirstRound: "1",
-		SeedIndex:  seed,
-		History:    s.ws.Entry.Suffix,
-		Corrects:   s.ws.Entry.CorrectedCampaigns(arm, seed),
-	}
+	job := s.ws.NewJob(campaign, arm, seed)
+	job.Server = cmp.Or(s.ws.SharedURL, s.ws.ServerURL)
+	job.History = s.ws.Entry.Suffix
+	job.Corrects = s.ws.Entry.CorrectedCampaigns(arm, seed)
+	return job
 }

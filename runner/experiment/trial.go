@@ -21,7 +21,6 @@ func TryTraining(
 	trainings := newSchedule(ws, data, ws.Options.Seeds, nil /* record */)
 	ws.Trainer.AfterRound = trainings.warnOfFirstModel
 	job := trainings.newJob(ws.Entry.Name, arms.Hone, 0)
-	job.Slot = "0"
 
 	// Watching also announces a job's requests for labels.
 	stopWatching := embedded.Background(ctx, "campaign", ws.Fail, func(ctx context.Context) error {

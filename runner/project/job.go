@@ -16,6 +16,9 @@ type Job struct {
 	Slot string `json:"HONE_SLOT"`
 	// FirstRound is the first round to train on: 1, or the last if the arm trains once.
 	FirstRound string `json:"HONE_FIRST_ROUND"`
+	// Terms is the [TermsVersion]. Without it, the callbacks of the Python package 0.7 measure the last model instead of
+	// the one that the trainer keeps.
+	Terms string `json:"HONE_TERMS"`
 	// Dataset replaces that of each round, unless it is empty. It is nil for a script, and without the key before.
 	Dataset *string `json:"HONE_ARM_DATASET,omitempty"`
 
@@ -37,6 +40,7 @@ func (j Job) Variables() []string {
 		"HONE_SEED=" + j.Seed,
 		"HONE_SLOT=" + j.Slot,
 		"HONE_FIRST_ROUND=" + j.FirstRound,
+		"HONE_TERMS=" + j.Terms,
 	}
 	if j.Dataset != nil {
 		variables = append(variables, "HONE_ARM_DATASET="+*j.Dataset)
@@ -47,7 +51,16 @@ func (j Job) Variables() []string {
 // Exports returns the shell command that sets the job's variables. Their values need no quotes.
 func (j Job) Exports() string { return "export " + strings.Join(j.Variables(), " ") }
 
-// JobSeed returns [Job].Seed for a repetition, which counts from 0. Many libraries accept only 31 bits.
-func (p *Project) JobSeed(repetition int) string {
-	return strconv.FormatUint((p.BaseCampaign.Seed+uint64(repetition))%(1<<31), 10)
+// NewJob returns the job that trains on a campaign from its first round. repetition counts from 0.
+func (p *Project) NewJob(campaign, arm string, repetition int) Job {
+	seed := (p.BaseCampaign.Seed + uint64(repetition)) % (1 << 31) // many libraries accept only 31 bits
+	return Job{
+		Campaign:   campaign,
+		Arm:        arm,
+		Seed:       strconv.FormatUint(seed, 10),
+		Slot:       "0",
+		FirstRound: "1",
+		Terms:      strconv.Itoa(TermsVersion),
+		SeedIndex:  repetition,
+	}
 }
