@@ -463,7 +463,7 @@ func (c *checker) tidy(workers ...string) {
 	c.t.Helper()
 	for _, dir := range append(workers, filepath.Join(c.lake, "staging")) {
 		err := filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
-			if err == nil && !entry.IsDir() && !slices.Contains([]string{"lock", "instance", ".hone-data"}, entry.Name()) {
+			if err == nil && !entry.IsDir() && !slices.Contains([]string{"lock", "instance", ".hone-data", ".gitignore"}, entry.Name()) {
 				c.t.Errorf("%s was left behind", name)
 			}
 			return err
