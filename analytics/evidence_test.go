@@ -163,7 +163,7 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 
 			severity := float64(line.Failures)
 			if l.Graded() {
-				severity = l.Severity(r.value)
+				severity = naiveSeverity(&l, r.value)
 			}
 			line.Severity = int64(math.Round(severity * evidence.MicroUnits))
 			line.Squares = int64(math.Round(float64(line.Severity*line.Severity) / evidence.MicroUnits))
@@ -472,4 +472,20 @@ func TestEvidenceFails(t *testing.T) {
 	if err := db.QueryRow("SELECT current_setting('threads')").Scan(&threads); err != nil || threads != 1 {
 		t.Errorf("%d threads, %v", threads, err)
 	}
+}
+
+// naiveSeverity maps a metric value to a failure severity in [0, 1], as the query must.
+func naiveSeverity(l *space.Learned, value float64) float64 {
+	if l.Cap == l.Best {
+		// No row was worse than Best when the scale was fitted, so any worse value gets the maximum severity.
+		worse := value > l.Best
+		if l.Better == space.Higher {
+			worse = value < l.Best
+		}
+		if worse {
+			return 1
+		}
+		return 0
+	}
+	return min(1, max(0, (value-l.Best)/(l.Cap-l.Best)))
 }

@@ -120,9 +120,3 @@ type GateMachine struct {
 func (c *Client) GateList(ctx context.Context) (GateList, error) {
 	return get[GateList](ctx, c, "/v1/gates", nil)
 }
-
-// Gates lists the gates that campaigns can use.
-func (c *Client) Gates(ctx context.Context) ([]Gate, error) {
-	list, err := c.GateList(ctx)
-	return list.Gates, err
-}

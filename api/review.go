@@ -18,7 +18,7 @@ const (
 	QueueSlice = "slice"
 	// QueueTilt holds a stratified sample of each of the latest tilted rounds. Its samples are in no other queue,
 	// and are listed only if the filter names it. Neither [ReviewQueue].Pending nor [ReviewItem].Queues has them,
-	// because released clients know only the other four queues.
+	// because the API's schema lists only the other four queues there.
 	QueueTilt = "tilt"
 	// QueueUncalibrated holds samples that a gate accepted because it had no threshold for their stratum.
 	QueueUncalibrated = "uncalibrated"

@@ -53,20 +53,9 @@ func (a Arms) Decide(
 	return a.DecideEncoded(nil, s, previous, e, sample.Digest{}, b, seed)
 }
 
-// DecideBy is like Decide, with an executor that may parallelise the search. The executor does not affect the round.
-func (a Arms) DecideBy(
-	executor evidence.Executor,
-	s *space.Space,
-	previous *space.Round,
-	e *evidence.Evidence,
-	b space.Budget,
-	seed uint64,
-) (space.Round, error) {
-	return a.DecideEncoded(executor, s, previous, e, sample.Digest{}, b, seed)
-}
-
-// DecideEncoded is like DecideBy, for a caller that has already encoded the evidence. digest is the SHA-256
-// of that encoding; passing it avoids encoding the evidence again.
+// DecideEncoded is like Decide, for a caller that has already encoded the evidence. digest is the SHA-256 of that
+// encoding; passing it avoids encoding the evidence again. The executor may parallelise the search, and does not affect
+// the round.
 func (a Arms) DecideEncoded(
 	executor evidence.Executor,
 	s *space.Space,

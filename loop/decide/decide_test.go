@@ -115,7 +115,7 @@ func TestARoundDoesNotDependOnWhetherTheSearchRunsConcurrently(t *testing.T) {
 		"occlusion=strong rotation=r225": .6,
 	})
 	decideBy := func(executor evidence.Executor) string {
-		r, err := Arms{Stable: newPolicy()}.DecideBy(executor, s, nil, e, newBudget(1, 1500), 1)
+		r, err := Arms{Stable: newPolicy()}.DecideEncoded(executor, s, nil, e, sample.Digest{}, newBudget(1, 1500), 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -36,23 +36,8 @@ type Learned struct {
 // Graded reports whether the objective has continuous severities instead of binary failures.
 func (l *Learned) Graded() bool { return l.Best != 0 || l.Cap != 0 }
 
-// Severity maps a metric value to a failure severity in [0, 1].
-func (l *Learned) Severity(value float64) float64 {
-	if l.Cap == l.Best {
-		// No row was worse than Best when the scale was fitted, so any worse value gets the maximum severity.
-		worse := value > l.Best
-		if l.Better == Higher {
-			worse = value < l.Best
-		}
-		if worse {
-			return 1
-		}
-		return 0
-	}
-	return min(1, max(0, (value-l.Best)/(l.Cap-l.Best)))
-}
-
-// Value is the inverse of Severity. Explanations use it to express a mean severity in the metric's unit.
+// Value maps a severity in [0, 1] to the metric's value. Explanations use it to express a mean severity in the
+// metric's unit.
 func (l *Learned) Value(severity float64) float64 {
 	return l.Best + float64(severity*(l.Cap-l.Best))
 }

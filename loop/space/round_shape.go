@@ -16,10 +16,6 @@ const (
 	maxShapeWeight = 1e300
 )
 
-func (t *Tilt) shaped() bool {
-	return t != nil && slices.ContainsFunc(t.Factors, func(f TiltedFactor) bool { return len(f.Shape) > 0 })
-}
-
 // validateShape checks the shape of a tilted factor whose odds are valid.
 func (t *Tilt) validateShape(s *Space, f *TiltedFactor) error {
 	if len(f.Shape) == 0 {

@@ -150,7 +150,7 @@ func (w *Worker) Start(ctx context.Context, generator *Generator) (stop func(), 
 	}, nil
 }
 
-// awaitWorker waits until the run's worker has connected. The server would otherwise expect the release of the
+// awaitWorker waits until the run's worker has connected. A server of 0.7 would otherwise expect the release of the
 // project's last worker, and the draws of the first campaigns would depend on timing (C25). Later steps report any
 // failure.
 func (w *Worker) awaitWorker(ctx context.Context, name string) {

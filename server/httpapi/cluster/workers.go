@@ -65,10 +65,6 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 				in.Name, loop.ErrConflict)
 		}
 		command.Process = current.process
-		if command.Process == "" {
-			return api.Worker{}, fmt.Errorf("worker %s runs an older build, which can be held but not drained: %w",
-				in.Name, loop.ErrConflict)
-		}
 	}
 
 	if in.Body != nil {
