@@ -163,7 +163,7 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 
 			severity := float64(line.Failures)
 			if l.Graded() {
-				severity = naiveSeverity(&l, r.value)
+				severity = naiveSeverity(l, r.value)
 			}
 			line.Severity = int64(math.Round(severity * evidence.MicroUnits))
 			line.Squares = int64(math.Round(float64(line.Severity*line.Severity) / evidence.MicroUnits))
