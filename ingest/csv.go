@@ -26,7 +26,8 @@ const maxColumns = 1 << 14
 func decodeCSV(r io.Reader, b *builder) error {
 	// The CSV reader buffers a whole row, so limit the row's length, and charge for the worst case of a cell per byte.
 	buffers := scratch{charge: b.charge}
-	limit := &rowLimitReader{r: usertext.NewReader(r), onBuffered: func(bytes int64) error { return buffers.reserve(bytes * cellBytes) }}
+	reserve := func(bytes int64) error { return buffers.reserve(bytes * cellBytes) }
+	limit := &rowLimitReader{r: usertext.NewReader(r), onBuffered: reserve}
 	reader := csv.NewReader(limit)
 	reader.ReuseRecord = true
 	names, err := reader.Read()

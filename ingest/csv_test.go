@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"reflect"
 	"strings"
@@ -117,6 +118,13 @@ func TestCompressed(t *testing.T) {
 		if got.status != 413 || !strings.Contains(got.Detail, "at most 1000 bytes, decompressed") {
 			t.Errorf("%s that is larger than it looks: got %+v", encoding, got)
 		}
+	}
+}
+
+func TestCSVInAnotherEncodingIsRefusedWithTheRemedy(t *testing.T) {
+	_, _, err := decode(decodeCSV, []byte("example,correct\ncaf\xe9,true\n"))
+	if _, isMalformed := errors.AsType[*malformedError](err); !isMalformed || !strings.Contains(err.Error(), "line 2 is not UTF-8") {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -61,11 +61,12 @@ func (d *rowDecoder) explain(err error) error {
 	if !isSyntax {
 		return err
 	}
+	position := syntax.ByteOffset + 1
 	rest := bytes.TrimPrefix(d.row[syntax.ByteOffset:], []byte("-"))
 	if bytes.HasPrefix(rest, []byte("NaN")) || bytes.HasPrefix(rest, []byte("Infinity")) {
-		return fmt.Errorf("NaN and Infinity are not JSON at byte %d (write null where there is no number)", syntax.ByteOffset+1)
+		return fmt.Errorf("NaN and Infinity are not JSON at byte %d (write null where there is no number)", position)
 	}
-	return fmt.Errorf("not JSON: %w at byte %d", syntax.Err, syntax.ByteOffset+1)
+	return fmt.Errorf("not JSON: %w at byte %d", syntax.Err, position)
 }
 
 // unquote returns the text of a valid string. It allocates only for a string with escapes.

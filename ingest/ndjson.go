@@ -64,8 +64,8 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 	}
 }
 
-// addJSONRow adds the object of a line. Invalid JSON is returned as an error and aborts the post. Valid JSON that is not
-// a valid row is recorded as a validation error.
+// addJSONRow adds the object of a line. Invalid JSON is returned as an error and aborts the post. Valid JSON that is
+// not a valid row is recorded as a validation error.
 //
 // The draft is the builder's current row. Its row fields are the built-in columns, such as example and correct.
 func (b *builder) addJSONRow(d *rowDecoder, text []byte, line int) error {

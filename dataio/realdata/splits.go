@@ -99,7 +99,7 @@ func (s *Set) chooseSplit() error {
 	return s.checkSplitEncoding()
 }
 
-// checkSplitEncoding rejects a list in another encoding, because the split would lack the images whose names have accents.
+// checkSplitEncoding rejects a list in another encoding: the split would lack the images with accented names.
 func (s *Set) checkSplitEncoding() error {
 	for _, file := range s.SplitFiles {
 		if !hasType(file, "txt", "csv", "tsv") {

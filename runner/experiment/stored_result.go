@@ -33,7 +33,7 @@ func (r *experimentRun) leaveOutdatedTerms(ctx context.Context) error {
 	return workspace.ErrOutdated
 }
 
-// keepResultDespite returns errHasStoredResult if the real data of a finished experiment are refused for their encoding.
+// keepResultDespite returns errHasStoredResult if the real data of a finished experiment have another encoding.
 // To convert them would be an edit, after which the experiment would train again. Otherwise it returns failure.
 func (r *experimentRun) keepResultDespite(ctx context.Context, failure error) error {
 	if !errors.Is(failure, usertext.ErrEncoding) {
@@ -71,8 +71,8 @@ func (r *experimentRun) isCampaignComplete(ctx context.Context, name string) (bo
 	return missing == 0, err
 }
 
-// showStoredResult shows the result of a finished experiment. It runs no generator, whose samples may differ by now, and
-// leaves the server's record of the experiment as it is.
+// showStoredResult shows the result of a finished experiment. It runs no generator, whose samples may differ by now,
+// and leaves the server's record of the experiment as it is.
 func (r *experimentRun) showStoredResult(ctx context.Context, show func(*Result) error) error {
 	result, err := r.storedResult(ctx)
 	if err != nil {

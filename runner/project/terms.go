@@ -11,8 +11,8 @@ import (
 )
 
 // TermsVersion identifies the rules by which Hone reads results, real data and a generator's files. All models of an
-// experiment must be measured alike, so an experiment of a lower version trains no further. Raise it whenever a file that
-// could be read before gives other outcomes or samples.
+// experiment must be measured alike, so an experiment of a lower version trains no further. Raise it whenever a file
+// that could be read before gives other outcomes or samples.
 const TermsVersion = 4
 
 // Terms are what a release derives from a project's files when an experiment begins. The history stores them, so that

@@ -444,7 +444,8 @@ func (u *Cache) Generate(
 	}
 
 	work.Samples = missing
-	return generator(child.WithCallFiles(ctx, u.store.KeepsCallFiles), work, func(index uint64, members []loop.Member) error {
+	ctx = child.WithCallFiles(ctx, u.store.KeepsCallFiles)
+	return generator(ctx, work, func(index uint64, members []loop.Member) error {
 		_ = u.store.add(requests[index], members) // the store is only a cache
 		return emit(index, members)
 	})
