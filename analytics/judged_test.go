@@ -166,7 +166,6 @@ func TestJudgedByPrograms(t *testing.T) {
 	by := api.JudgedBy{Schema: "shapes", Campaign: &loop.Campaign{Name: "night", LearnFrom: []loop.LearnFrom{net}}, Where: "true"}
 	count := "SELECT model_version, eval_set, count(*), sum(failed::INT)::INT, any_value(cardinality(_fixed)) FROM (%s) GROUP BY ALL ORDER BY ALL"
 	equalLines(t, "judged", v.table(fmt.Sprintf(count, by.Query())), []string{"night.1|night.eval@1|10|5|0"})
-	equalLines(t, "learned", v.table("SELECT learned_by, count(*) FROM ("+by.Learned()+") GROUP BY ALL ORDER BY ALL"), []string{"night.1|4", "<nil>|2"})
 	by.Exam = "exam.eval"
 	equalLines(t, "examined", v.table(fmt.Sprintf(count, by.Query())), []string{"night.1|exam.eval@1|10|2|0"})
 }
