@@ -11,9 +11,9 @@ import (
 func TestALastingProblemIsOneAlertC49(t *testing.T) {
 	const now, hour = 100 * 3600e6, 3600e6
 	alert := func(since, until int64, summary string) state.Alert {
-		return state.Alert{Key: "k", Since: since, Until: until, Summary: summary}
+		return state.Alert{Key: "k", Since: since, Until: until, Summary: summary, HasCurrentRules: true}
 	}
-	reworded := state.Alert{Key: "k", Since: 5, Summary: "b", FirstSummary: "a"}
+	reworded := state.Alert{Key: "k", Since: 5, Summary: "b", FirstSummary: "a", HasCurrentRules: true}
 	type list = []state.Alert
 
 	for name, c := range map[string]struct{ stored, findings, want list }{

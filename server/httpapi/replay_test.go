@@ -71,7 +71,7 @@ func TestReplay(t *testing.T) {
 		build := api.Build{Version: "1.0", Architecture: runtime.GOARCH}
 		for n, evidence := range map[int]string{1: api.EvidenceNone, 2: api.EvidenceIntact} {
 			r := w.replay(n)
-			if !r.Identical || r.Replayed == nil || *r.Replayed != r.Digest || r.Evidence != evidence || r.Problem != "" || r.DecidedBy == nil || *r.DecidedBy != build {
+			if !r.Identical || r.Replayed == nil || *r.Replayed != r.Digest || r.Evidence != evidence || r.Problem != "" || r.EarlierRules || r.DecidedBy == nil || *r.DecidedBy != build {
 				t.Errorf("round %d: %+v", n, r)
 			}
 		}
@@ -86,6 +86,10 @@ func TestReplay(t *testing.T) {
 		w.decided(2).Round.Components[0].Share -= 1 << 22
 		if r := w.replay(2); r.Identical || len(r.Differences) != 1 || r.Differences[0].Field != "components[0].share" || r.ShareDistance != 1./1024 {
 			t.Errorf("another share: %+v", r)
+		}
+		w.decided(2).Budget.Revision = space.CurrentRevision - 1
+		if r := w.replay(2); r.Identical || !r.EarlierRules || r.Problem != "" {
+			t.Errorf("a round of an earlier release: %+v", r)
 		}
 		key := w.decided(2).EvidenceKey
 		whole := w.Lake.Bytes[key]
