@@ -38,5 +38,5 @@ func ParseDigest(s string) (Digest, error) {
 			return d, nil
 		}
 	}
-	return d, invalid.Errorf("digest", "%q is not a digest", s).WithRemedy("sha256: and 64 lower-case hex digits")
+	return Digest{}, invalid.Errorf("digest", "%q is not a digest", s).WithRemedy("sha256: and 64 lower-case hex digits")
 }

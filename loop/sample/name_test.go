@@ -72,6 +72,13 @@ func FuzzParseUnit(f *testing.F) {
 	})
 }
 
+// Callers that ignore the error take the zero digest for none.
+func TestTextThatIsNoDigestGivesTheZeroDigest(t *testing.T) {
+	if d, err := sample.ParseDigest("sha256:" + strings.Repeat("1", 63) + "g"); err == nil || d != (sample.Digest{}) {
+		t.Errorf("got %v, %v", d, err)
+	}
+}
+
 func FuzzParseDigest(f *testing.F) {
 	f.Add(sample.Digest{1, 2, 0xff}.String())
 	f.Add("sha256:" + strings.Repeat("0", 64))
