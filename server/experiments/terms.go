@@ -19,9 +19,8 @@ func CheckExtension(s *state.State, extension *state.ExtendCampaign) error {
 	if !isArm || e.Reported == "" || e.Project == "" || extension.Reason == GrowthReason {
 		return nil
 	}
-	isRunByEarlierRelease := e.Terms == nil && e.Reported == api.ExperimentRunning // which gives no reason
 	keepsSize := extension.Samples == c.Campaign.Samples && extension.Rounds == c.Campaign.Rounds
-	if extension.SamplesPerRound == 0 && (isRunByEarlierRelease || keepsSize) {
+	if extension.SamplesPerRound == 0 && keepsSize {
 		return nil
 	}
 	return loop.Conflict("", "%s is an arm of experiment %s, whose verdict another size would change. "+
