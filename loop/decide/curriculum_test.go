@@ -213,7 +213,7 @@ func drawProposal(t *rapid.T, s *space.Space, p *Policy) proposal {
 	if !wantsBoost || s.ValidateSlice("", slice) != nil {
 		return drawn
 	}
-	drawable, err := space.NewFeasibility(s).Drawable(space.BaseMarginals(s, p.Floor), slice)
+	drawable, err := space.NewFeasibility(s).Drawable(space.BaseWithinTarget(s, p.Floor), slice)
 	if drawable && err == nil {
 		drawn.boosts = []mixturePart{{
 			cell:   evidence.Cell{Slice: slice, N: 100, K: 50},
