@@ -207,8 +207,8 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 		return nil
 	}
 
-	advice.Apply = fmt.Sprintf("Edit the document of space %s@%d, store it with hone space put FILE, and %s.",
-		space.Name, round.SpaceVersion, MoveCampaign)
+	advice.Apply = fmt.Sprintf("Edit the document of space %s@%d, store it with hone space put FILE, and create a new "+
+		"campaign: a campaign keeps the levels that it started with.", space.Name, round.SpaceVersion)
 	if len(wide) > 0 {
 		advice.Apply += " For a document with the latest tilt's ranges and shares: hone space show --fitted " +
 			round.Campaign
@@ -235,6 +235,3 @@ func wideRanges(space *loop.Space, round *loop.Round) (out []WideRange) {
 	}
 	return out
 }
-
-// MoveCampaign is the phrase of [Advice.Apply] that says how a campaign gets an edited space.
-const MoveCampaign = "create a new campaign, or move a running one with hone campaign space"

@@ -41,7 +41,12 @@ const maxEdgeRatio = 4
 //
 // It reads only the round's tilt and affects no decision. Edits are left empty, since they need the space's document.
 func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
-	if r.Tilt == nil || comparesWholeScenes(r) {
+	switch {
+	case r.Tilt == nil:
+		return nil
+	case r.Tilt.Steps == 0: // only a tilt that accumulates counts its steps
+		return regressionRanges(s, r)
+	case comparesWholeScenes(r):
 		return nil
 	}
 

@@ -248,3 +248,31 @@ func TestTheWiderRangeOfAnIntegerFactorNamesIncludedWholeNumbers(t *testing.T) {
 	checkEqual(t, "lowest value", low, 1)
 	checkEqual(t, "highest value", high, 7)
 }
+
+func TestAStoredRoundWithARefittedTiltKeepsItsAdvice(t *testing.T) {
+	for name, c := range map[string]struct {
+		odds []float64
+		want []string
+	}{
+		"rising odds":   {[]float64{.2, .6, 2, 6}, []string{"its highest level, [13,14). Extend it to 18,"}},
+		"falling odds":  {[]float64{6, 2, .6, .2}, []string{"its lowest level, [10,11). Extend it to 6,"}},
+		"an inner peak": {[]float64{.2, 2, 6, .6}, nil},
+		"a slight rise": {[]float64{.2, .6, 5.9, 6}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := spaceWithX()
+			r := mustDecide(t, s, newPolicy(), nil, nil, newBudget(2, 500))
+			r.Tilt = &space.Tilt{Floor: .2, Scores: 2000, Explained: .3}
+			r.Tilt.Factors = []space.TiltedFactor{{Factor: xFactor, Odds: [][]float64{c.odds}}}
+
+			advice := NarrowRanges(s, r)
+
+			if len(advice) != len(c.want) {
+				t.Fatalf("got advice %+v, want %q", advice, c.want)
+			}
+			for i, want := range c.want {
+				checkContains(t, advice[i].Sentence, want)
+			}
+		})
+	}
+}

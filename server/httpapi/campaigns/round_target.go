@@ -20,7 +20,7 @@ const minTargetMove = 0.005
 // addTarget says which observations a round's target follows, and how it differs from the previous round's. The round
 // need not have opened.
 func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *loop.Round, budget *space.Budget) {
-	adviseAdoption(out.Advice, s, round.Campaign)
+	adviseAdoption(out.Advice, s, budget)
 	recent := decide.FollowedObservations(round, budget)
 	if recent != nil {
 		out.Followed = followedTarget(current, round, recent)
@@ -41,11 +41,20 @@ func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *lo
 	}
 }
 
-// adviseAdoption tells the user of a campaign that follows deployment that it gets an edited space by itself.
-func adviseAdoption(advice *api.Advice, s *state.State, campaign string) {
-	if c, exists := s.CampaignSpec(campaign); advice != nil && exists && c.FollowDeployment {
-		advice.Apply = strings.Replace(advice.Apply, api.MoveCampaign, "the campaign adopts it in its next round", 1)
+// adviseAdoption says how the campaign itself gets an edited space. The rounds of earlier releases keep the advice that
+// those gave, which is to create a new campaign.
+func adviseAdoption(advice *api.Advice, s *state.State, budget *space.Budget) {
+	const firstWithAdoption = 4 // the revision of version 0.6
+	if advice == nil || budget == nil || budget.Revision < firstWithAdoption {
+		return
 	}
+
+	adoption := "and create a new campaign, or move a running one with hone campaign space."
+	if c, exists := s.CampaignSpec(budget.Campaign); exists && c.FollowDeployment {
+		adoption = "and the campaign adopts it in its next round."
+	}
+	const newCampaign = "and create a new campaign: a campaign keeps the levels that it started with."
+	advice.Apply = strings.Replace(advice.Apply, newCampaign, adoption, 1)
 }
 
 func followedTarget(s *loop.Space, round *loop.Round, recent *space.RecentObservations) *api.FollowedTarget {
