@@ -42,8 +42,8 @@ func (n *Node) upgrade(ctx context.Context) {
 	}
 }
 
-// checkPeersUpgraded returns a conflict if a node that is older than the previous release is running. The entries of this
-// node would stop it, so this node must not lead (C25).
+// checkPeersUpgraded returns a conflict if a node that is older than the previous release is running. The entries of
+// this node would stop it, so this node must not lead (C25).
 func (n *Node) checkPeersUpgraded(ctx context.Context) error {
 	for _, node := range n.nodesBehindMinimum() {
 		if node.Name == n.o.Name {
