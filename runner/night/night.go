@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator/state"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/runner/generation/embedded"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
@@ -61,6 +63,9 @@ func Play(ctx context.Context, options Options, show func(*Result) error) error 
 	}
 
 	return open(ctx, opening, options.Day, func(ctx context.Context, s *session, l *steps.Loop) error {
+		if err := checkServer(ctx, s.ws.Client); err != nil {
+			return err
+		}
 		if !s.isCheck {
 			s.data.Terminal = logTerminal{Terminal: s.data.Terminal, ws: s.ws}
 		} else if l.Settings.HasOnPromotion {
@@ -69,6 +74,15 @@ func Play(ctx context.Context, options Options, show func(*Result) error) error 
 		}
 		return play(ctx, s, l, show)
 	})
+}
+
+// checkServer refuses a server that would reject the record of a night, which comes only after its training.
+func checkServer(ctx context.Context, client *api.Client) error {
+	node, err := client.Node(ctx)
+	if err == nil && node.Version < state.LatestVersion {
+		return loop.Conflict("", "hone night needs a server of this release: upgrade the server")
+	}
+	return err
 }
 
 // openLog opens the night's log, which gets the messages of the steps and the output of the project's commands.

@@ -18,7 +18,8 @@ func (p *production) SaveClasses(model steps.Model) error {
 	return p.results.SaveClasses(model.Night.Day, model.Classes)
 }
 
-// Model gives a stored model without a file of classes those that the project's state has, or else tonight's.
+// Model reads the model's file of classes. A model that 0.7 has trained has no such file. It gets the classes of that
+// release's last training or, in another copy of the project, those of tonight's model.
 func (p *production) Model(night *api.Night) (steps.Model, error) {
 	classes, err := p.results.Classes(night.Day)
 	if classes == nil {

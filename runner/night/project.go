@@ -25,7 +25,7 @@ type localState struct {
 	Runner string
 	// Files has the digests of the project's sources on the last night.
 	Files map[string]string
-	// Classes are those of the stored models that have no file of classes. No night changes them.
+	// Classes are those of the last training under 0.7, whose models have no file of classes. No night changes them.
 	Classes map[int]string
 }
 

@@ -78,7 +78,7 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 	// A finished command is not repeated, unless the training or its data have changed.
 	job := t.ws.NewJob(t.name, arms.Hone, 0)
 	job.Server = t.ws.ServerURL
-	job.History = project.DigestOfValues(t.ws.Sources.TrainingInputs(), night.Round)[:8]
+	job.History = project.DigestOfValues(t.ws.Sources.TrainingInputs(), night.Round, further, answers)[:8]
 	run := func() error { return t.ws.Trainer.RunNight(ctx, job, call) }
 	if call.IsFinished(job) { // its files would seem to be the user's, because they are older than this attempt
 		return run()

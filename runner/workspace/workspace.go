@@ -17,8 +17,8 @@ import (
 	"hone/runner/training/trainer"
 )
 
-// Workspace is an open project: locked, with a running server, and with the parts that use both. [Open] sets every
-// field. The project supplies the commands (Generator, Train), and the campaign file from which campaigns are derived.
+// Workspace is an open project: locked, with a running server, and with the parts that use both. [Open] creates all
+// of these parts. The project supplies the commands (Generator, Train), and the campaign file from which campaigns are derived.
 type Workspace struct {
 	*project.Project
 	*console.Console

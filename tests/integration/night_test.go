@@ -504,3 +504,27 @@ func TestAFolderThatCannotGetItsModelRaisesAnAlertC51(t *testing.T) {
 		t.Errorf("after the repair, the steps are %+v", steps)
 	}
 }
+
+// The record would otherwise name labels that the model has never seen.
+func TestARepeatedNightTrainsAgainOnNewLabels(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera, ask: 3")
+	writeProjectFile(t, p.dir, "train.py", nightTrainer+`if is_training:
+    (results / "model").write_text(str(len({f.read_bytes() for f in data.glob("train/*/*")})))
+elif Path("uploaded").exists():
+    sys.exit("predict is broken")
+`)
+	p.photograph("camera/"+dayOfNight(1), 30, false)
+	p.play(1, "sound", api.NightPromoted, "10")
+	writeProjectFile(t, p.dir, "uploaded", "")
+	p.hone(cmdutil.ExitFailure, "night", "--date", dayOfNight(2))
+
+	p.sortPhotographs()
+	noError(t, os.Remove(filepath.Join(p.dir, "uploaded")))
+	model := p.play(2, "sound", api.NightPromoted, "23").Night.Model
+
+	if model.Samples != 20 || model.Labels != 3 {
+		t.Errorf("the model is recorded as %+v", model)
+	}
+}

@@ -81,11 +81,17 @@ func (h *History) lastChange(tonight *api.Night) *api.Night {
 	return h.Standing.LastChange()
 }
 
-// RandomLabels returns how many of tonight's photographs the server draws for labelling, out of those available.
-func (h *History) RandomLabels(s *Settings, tonight *api.Night, available int) int {
+// LabelsToAsk returns how many of tonight's available photographs the night chooses for labelling, and how many the
+// server draws at random.
+func (h *History) LabelsToAsk(s *Settings, tonight *api.Night, available int) (chosen, random int) {
+	if s.Ask == 0 || available == 0 {
+		return 0, 0
+	}
+	chosen = s.Ask
+
 	// Labels help most after a change, so the random ones leave some photographs to train on.
-	due := min(h.dueRandomLabels(s, tonight), available-s.Ask)
-	return min(max(nightlyRandomLabels, due), available)
+	due := min(h.dueRandomLabels(s, tonight), available-chosen)
+	return chosen, min(max(nightlyRandomLabels, due), available)
 }
 
 // dueRandomLabels returns how many of the auditLabels for the last change no earlier night has asked for. Without
@@ -102,7 +108,7 @@ func (h *History) dueRandomLabels(s *Settings, tonight *api.Night) int {
 			continue
 		}
 		drawn := night.Photographs.RandomLabels
-		if drawn == 0 { // a stored night may have only the total
+		if drawn == 0 { // the records of 0.7 count only all labels together
 			drawn = max(0, night.Photographs.AskedLabels-s.Ask)
 		}
 		due -= drawn

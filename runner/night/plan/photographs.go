@@ -20,8 +20,8 @@ const (
 // leaves the files that have arrived since to the next night. hasImported is the record of this copy of the project,
 // which also knows of an attempt that was killed before it could tell the server.
 func NeedsImport(night *api.Night, hasImported bool) bool {
-	isSteeredWithout := night.Photographs != nil && night.Round != ""
-	return !hasImported && !HasPhotographs(night) && !isSteeredWithout
+	hasBegunRound := night.Photographs != nil && night.Round != "" // later photographs could not steer it
+	return !hasImported && !HasPhotographs(night) && !hasBegunRound
 }
 
 // HasPhotographs reports whether a night has new photographs.

@@ -24,19 +24,19 @@ func (a *attempt) readLabels(ctx context.Context) error {
 
 // askForLabels adds tonight's request to the label queue, unless an earlier attempt has.
 func (a *attempt) askForLabels(ctx context.Context) error {
-	if !plan.HasPhotographs(a.night) || a.settings.Ask == 0 {
+	if !plan.HasPhotographs(a.night) {
 		return nil
 	}
 	photographs, err := a.world.Labels.Photographs(ctx, a.night)
-	if err != nil || len(photographs) == 0 {
+	if err != nil {
 		return err
 	}
-
-	question := &Question{
-		Photographs: photographs,
-		Chosen:      a.settings.Ask,
-		Random:      a.loop.History.RandomLabels(a.settings, a.night, len(photographs)),
+	chosen, random := a.loop.History.LabelsToAsk(a.settings, a.night, len(photographs))
+	if chosen+random == 0 {
+		return nil
 	}
+
+	question := &Question{Photographs: photographs, Chosen: chosen, Random: random}
 	question.Tonight, err = a.world.Production.Model(a.night)
 	if err != nil {
 		return err

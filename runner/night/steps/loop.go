@@ -50,7 +50,10 @@ func (l *Loop) Act(ctx context.Context, action, day string, by api.Steer) error 
 	if err := l.change(ctx, entry, l.History.Terms); err != nil {
 		return err
 	}
-	return l.deploy(ctx)
+	if err := l.deploy(ctx); err != nil {
+		return fmt.Errorf("the action is recorded, but the model in production is not deployed: %w", err)
+	}
+	return nil
 }
 
 // deploy brings the folder production in line with the history, and runs on_promotion until that has succeeded once.

@@ -113,7 +113,8 @@ func (a *attempt) record(ctx context.Context, terms plan.Terms) error {
 
 // recordDecision makes the night final. The model's copy comes first, so that the history never promotes a lost model.
 func (a *attempt) recordDecision(ctx context.Context) error {
-	final := a.terms // the record of a failure must not have these terms
+	// If this step fails, a repeated night discards tonight's figures, so the terms must not claim a measurement yet.
+	final := a.terms
 	if a.isProductionMeasured {
 		final = final.WithMeasurement(a.evidence.Fixed, a.loop.History.Standing.Production())
 	}
