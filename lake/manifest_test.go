@@ -16,6 +16,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/klauspost/compress/zstd"
+
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
@@ -330,7 +332,10 @@ func TestALargeManifestIsWrittenAndReadInBoundedMemory(t *testing.T) {
 	must(t, err)
 	_, rows, err := ReadManifest(openObject(t, l, manifest.Key))
 	must(t, err)
-	_, addresses, err := ReadAddresses(openObject(t, l, addressObject.Key))
+	decompressed, err := zstd.NewReader(openObject(t, l, addressObject.Key), zstd.WithDecoderConcurrency(1))
+	must(t, err)
+	defer decompressed.Close()
+	_, addresses, err := ReadAddresses(decompressed)
 	must(t, err)
 	nextAddress, stop := iter.Pull2(addresses)
 	defer stop()

@@ -167,7 +167,7 @@ def test_a_subsample_ranks_nearly_alike() -> None:
 
 def test_a_memory_map_is_never_read_whole(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for module in ("examples", "matching"):
-        monkeypatch.setattr(f"hone.{module}.CHUNK", 1 << 15)
+        monkeypatch.setattr(f"hone._scores.{module}.CHUNK", 1 << 15)
     large = np.lib.format.open_memmap(tmp_path / "embeddings.npy", "w+", np.float16, (30_000, 512))
     large[:, :WIDTH] = np.tile(MADE.embeddings, (50, 1))
     tracemalloc.start()

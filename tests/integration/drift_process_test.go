@@ -49,8 +49,8 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 	hone("space drift shapes --feild "+field, 2)
 	hone("space drift shape --field "+field, 3)
 	hone("space drift shapes --field "+field, 1, "light low 13.0% 78.0% +65.0 points", "No drift detected: blur (2,000 observed)", "lacks: light=fog (20)")
-	hone("observe push "+field+" --space shapes --source line-2 --until 2025-01-31", 0, "8 rows accepted")
-	hone("observe push "+field+" --space shapes --source line-2 --until 2025-01-31", 0, "duplicate")
+	hone("observations push "+field+" --space shapes --source line-2 --until 2025-01-31", 0, "8 rows accepted")
+	hone("observations push "+field+" --space shapes --source line-2 --until 2025-01-31", 0, "duplicate")
 	hone("space drift shapes --source line-2", 1, "Observed by line-2", "light low 13.0% 78.0% +65.0 points",
 		"Follow it: hone space retarget shapes --source line-2")
 	hone("space retarget shapes --source line-3", 1)
@@ -105,7 +105,7 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 		t.Fatal(err)
 	}
 	hone("space drift shapes@1 --field "+planned, 0, "No drift detected: light (10,000 observed)")
-	hone("observe push "+planned+" --space shapes --source line-9", 0, "20 rows accepted")
+	hone("observations push "+planned+" --space shapes --source line-9", 0, "20 rows accepted")
 	hone("space drift shapes@1 --source line-9", 0, "No drift detected: light (10,000 observed)")
 	c.check()
 }

@@ -56,6 +56,8 @@ func newVersion(t *testing.T) (*service, []api.Row) {
 	header.Manifest = sha256.Sum256(manifest.Bytes())
 	s := newService(t)
 	s.answer("GET /v1/datasets/loop/2", api.Dataset{Name: "loop", Version: 2, Samples: 7, Manifest: header.Manifest, Campaign: "loop", Split: "train"})
+	s.answer("GET /v1/datasets/loop/2/assets", struct{}{})
+	s.answer("GET /v1/datasets/loop/2/provenance", struct{}{})
 	s.answer("GET /v1/campaigns/loop", api.Campaign{Name: "loop"})
 	s.mux.HandleFunc("GET /v1/datasets/loop/2/manifest", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(manifest.Bytes()) })
 	s.mux.HandleFunc("GET /v1/datasets/loop/2/rows", func(w http.ResponseWriter, r *http.Request) {

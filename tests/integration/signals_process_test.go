@@ -295,7 +295,7 @@ func TestRetargetFollowsDependence(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	s.expect("observe push "+field+" --space shapes --source line", 0)
+	s.expect("observations push "+field+" --space shapes --source line", 0)
 	s.expect("space drift shapes", 1, "The dependence between background and light differs", "Follow it: hone space retarget shapes")
 	s.expect("space retarget shapes", 0, "space shapes@2 created")
 	s.expect("space drift shapes", 0)
