@@ -13,7 +13,6 @@ import (
 
 	"hone/api"
 	"hone/loop"
-	"hone/loop/sample"
 )
 
 // Connect to a server. For a cluster, pass the URLs of its nodes separated by commas: the client finds the leader
@@ -140,7 +139,7 @@ func newExampleServer() *httptest.Server {
 	var samples []byte
 	manifest := []any{struct{}{}} // the header line
 	for i, label := range []string{`{"class":"bolt"}`, `{"class":"nut"}`} {
-		tar, digest, err := sample.AppendSample(samples, fmt.Sprintf("r1-t0-i%d-a0", i), []loop.Member{{Ext: "label.json", Bytes: []byte(label)}})
+		tar, digest, err := loop.AppendSample(samples, fmt.Sprintf("r1-t0-i%d-a0", i), []loop.Member{{Ext: "label.json", Bytes: []byte(label)}})
 		if err != nil {
 			panic(err)
 		}

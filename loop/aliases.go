@@ -36,3 +36,8 @@ type (
 	// Evidence is an [evidence.Evidence].
 	Evidence = evidence.Evidence
 )
+
+// AppendSample is [sample.AppendSample]. The examples of package api use it for the responses of their stub server.
+func AppendSample(dst []byte, key string, members []Member) ([]byte, Digest, error) {
+	return sample.AppendSample(dst, key, members)
+}
