@@ -5,7 +5,6 @@ import (
 
 	"gonum.org/v1/gonum/mathext"
 	"gonum.org/v1/gonum/stat/combin"
-	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // BinomialTail returns P(K >= k) for n trials with probability p. The regularised incomplete beta function
@@ -33,8 +32,13 @@ func StudentTail(x, df float64) float64 {
 	return tail
 }
 
-// StudentQuantile returns the 97.5 % quantile of Student's t.
-func StudentQuantile(df float64) float64 { return distuv.StudentsT{Sigma: 1, Nu: df}.Quantile(.975) }
+// StudentQuantile returns the 97.5 % quantile of Student's t, from the first terms of the Cornish-Fisher
+// expansion. It is accurate to 0.01 for 10 or more degrees of freedom. gonum's exact quantile takes tens of
+// microseconds, which a long history would spend on each of its points.
+func StudentQuantile(df float64) float64 {
+	const z = 1.959963984540054
+	return z + (z*z*z+z)/(4*df) + (5*z*z*z*z*z+16*z*z*z+3*z)/(96*df*df)
+}
 
 // Choose is the number of ways to choose k of n things: 0 if k exceeds n.
 func Choose(n, k int) float64 {
