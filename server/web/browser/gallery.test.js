@@ -101,31 +101,37 @@ describe("an experiment's images", () => {
         assert.match(await viewer.innerText(), /Sensor noise\s+\d\.\d\d % of white/);
       });
     }
-
-    test(`the ${place} draws the real labels, and steps through them with buttons and arrow keys`, async (t) => {
-      const page = await open(t, browser, address());
-      const gallery = (title) => page.locator(`h3:has-text("${title}") + .sample-grid`);
-      const viewer = page.locator(":popover-open");
-      const shows = (name) => viewer.getByRole("group", { name }).waitFor();
-      await assertBox(gallery("Real training images").locator(".final").first(), 1 / 2);
-
-      await gallery("Real evaluation images").getByLabel("Enlarge: a.png").click();
-      await assertBox(viewer.locator(".final"), 1 / 2);
-      await viewer.getByLabel("Show labels").uncheck();
-
-      await viewer.getByRole("button", { name: "Next" }).click();
-      await shows("b.png, 2 of 3");
-      assert.equal(await viewer.locator(".overlay").isVisible(), false);
-      for (const [key, name] of Object.entries({ Enter: "c.png", ArrowRight: "a.png", ArrowLeft: "c.png" })) {
-        await page.keyboard.press(key);
-        await shows(name);
-      }
-
-      await page.keyboard.press("Escape");
-      assert.equal(await viewer.count(), 0);
-      assert.equal(await page.locator(":focus").getAttribute("aria-label"), "Enlarge: c.png");
-    });
   }
+
+  test("the page draws the real labels, and steps through them with buttons and arrow keys", async (t) => {
+    const page = await open(t, browser, places.page());
+    const gallery = (title) => page.locator(`h3:has-text("${title}") + .sample-grid`);
+    const viewer = page.locator(":popover-open");
+    const shows = (name) => viewer.getByRole("group", { name }).waitFor();
+    await assertBox(gallery("Real training images").locator(".final").first(), 1 / 2);
+
+    await gallery("Real evaluation images").getByLabel("Enlarge: a.png").click();
+    await assertBox(viewer.locator(".final"), 1 / 2);
+    await viewer.getByLabel("Show labels").uncheck();
+
+    await viewer.getByRole("button", { name: "Next" }).click();
+    await shows("b.png, 2 of 3");
+    assert.equal(await viewer.locator(".overlay").isVisible(), false);
+    for (const [key, name] of Object.entries({ Enter: "c.png", ArrowRight: "a.png", ArrowLeft: "c.png" })) {
+      await page.keyboard.press(key);
+      await shows(name);
+    }
+
+    await page.keyboard.press("Escape");
+    assert.equal(await viewer.count(), 0);
+    assert.equal(await page.locator(":focus").getAttribute("aria-label"), "Enlarge: c.png");
+  });
+
+  test("the report shows no real image", async (t) => {
+    const page = await open(t, browser, places.report());
+    await page.locator("#pictures .sample-cell").last().waitFor();
+    assert.equal(await page.locator('h3:has-text("Real")').count(), 0);
+  });
 
   test("the server stores no test image", async () => {
     assert.deepEqual(JSON.parse(await cluster.hone("sql", "--output", "json", "FROM datasets WHERE campaign IS NULL")), []);
