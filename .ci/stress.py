@@ -12,6 +12,7 @@ The output of each failed process is kept in HONE_TEST_LOGS, by default .ci/logs
 import argparse
 import ast
 import os
+import random
 import re
 import subprocess
 import sys
@@ -27,6 +28,7 @@ LOGS = Path(os.environ.get("HONE_TEST_LOGS", ROOT / ".ci/logs"))
 
 GO_TEST = re.compile(r"^func (Test\w+)\(t \*testing\.T\) \{(?:[^\n]*\}$|.*?^\})", re.MULTILINE | re.DOTALL)
 IS_LARGE = re.compile(r"long\.(Large|OnlyExhaustive)\(t\)|pytest\.mark\.large")
+MAX_TIMED_TESTS = 30  # a renamed package can change hundreds, and even one run of each would exceed --seconds
 NO_TESTS_COLLECTED = 5  # pytest's exit code
 FAILED_TEST = re.compile(r"^(?:--- FAIL:|FAILED) (\S+)", re.MULTILINE)
 
@@ -77,6 +79,19 @@ def changed_tests() -> dict[str, list[str]]:
     return changed
 
 
+def sample_of(tests: dict[str, list[str]], count: int) -> dict[str, list[str]]:
+    """Returns at most count of the tests, and always the same ones."""
+    pairs = [(directory, name) for directory in sorted(tests) for name in tests[directory]]
+    if len(pairs) <= count:
+        return tests
+
+    print(f"{count} of the {len(pairs)} new or changed tests are repeated", flush=True)
+    sample: dict[str, list[str]] = {}
+    for directory, name in random.Random(1).sample(pairs, count):
+        sample.setdefault(directory, []).append(name)
+    return sample
+
+
 def go_suites(directory: str, pattern: str, arguments: argparse.Namespace, binaries: Path) -> list[Suite]:
     """Compiles a package's tests. The list is empty if the package has none on this system."""
     binary = binaries / (directory.replace("/", "_") + ".test")
@@ -110,7 +125,10 @@ def select_suites(arguments: argparse.Namespace, binaries: Path) -> list[Suite]:
                 suites += go_suites(os.path.relpath(path, ROOT), arguments.run, arguments, binaries)
         return suites
 
-    for directory, names in sorted(changed_tests().items()):
+    tests = changed_tests()
+    if arguments.seconds < float("inf"):
+        tests = sample_of(tests, MAX_TIMED_TESTS)
+    for directory, names in sorted(tests.items()):
         print(f"{directory}: {len(names)} new or changed", flush=True)
         if directory == "python":
             suites += python_suites(names)
