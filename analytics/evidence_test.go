@@ -105,7 +105,8 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 
 			slices.Sort(values)
 			quantile := func(of []float64, q float64) float64 { return of[max(1, int(math.Ceil(q*float64(len(of)))))-1] }
-			if l.Best = quantile(values, .99); l.Better == space.Lower {
+			l.Best = quantile(values, .99)
+			if l.Better == space.Lower {
 				l.Best = min(0, quantile(values, .01))
 			}
 
@@ -115,7 +116,8 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 				}
 			}
 
-			if l.Cap = l.Best; len(worse) > 0 && l.Better == space.Higher {
+			l.Cap = l.Best
+			if len(worse) > 0 && l.Better == space.Higher {
 				l.Cap = quantile(worse, .01)
 			} else if len(worse) > 0 {
 				l.Cap = quantile(worse, .99)

@@ -230,7 +230,9 @@ func TestImported(t *testing.T) {
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, made))
 	w.addPart(loop.SampleParts, s.Name, w.imported(s, photo(2, 0, "a", 1, 0, u, space.Absent)))
 	trained := photo(1, 7, "x", 0, 0, 0, space.Absent)
-	trained.Campaign, trained.Name.Domain, trained.Origin = "drawings", loopsample.Train, evidence.Synthetic
+	trained.Campaign = "drawings"
+	trained.Name.Domain = loopsample.Train
+	trained.Origin = evidence.Synthetic
 	w.addPart(loop.SampleParts, s.Name, w.imported(s, trained))
 	v := w.run(t.TempDir()).latest(w)
 

@@ -101,8 +101,8 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 	_, isProblem := errors.AsType[*api.Problem](err)
 	rejected := isProblem && !errors.Is(err, loop.ErrUnavailable) // an outage is a Problem too, but may pass
 	if rejected && !isDeclared {
-		e.progress.Note(
-			"Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token, and export again.", err)
+		e.progress.Note("Warning: the server did not number the classes (%v), so another export may number them "+
+			"differently. Use a trainer's token, and export again.", err)
 	}
 	if rejected {
 		index.classes = local

@@ -89,7 +89,7 @@ func (r *experimentRun) recordExperiment(ctx context.Context) error {
 func (r *experimentRun) nextTerms(ctx context.Context) (api.ExperimentTerms, error) {
 	terms, err := workspace.StoredTerms(ctx, r.ws.Client, r.ws.Entry.Name)
 	if terms.ID != r.ws.Entry.Suffix {
-		numbering := r.ws.ValidationNumbering() // an earlier release may have done all trainings
+		numbering := r.ws.ValidationNumbering() // the first training replaces this numbering with its own
 		terms = api.ExperimentTerms{ID: r.ws.Entry.Suffix, Format: numbering.Format, Classes: numbering.Classes}
 		if !r.ws.IsEmbedded() && !r.ws.Entry.EditedMidway {
 			terms.Sources = r.ws.SummariseSources(r.data.Photographs.Dataset)

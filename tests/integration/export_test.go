@@ -113,7 +113,8 @@ func TestExportedTableInDuckDB(t *testing.T) {
 		if err := rows.Scan(&digest, &r.Key, &r.Round, &r.Component, &r.Index, &r.Attempt, &r.Seed, &r.Weight, &r.Split, &light, &distance, &level, &colour, &visible, &image, &label, &mask); err != nil {
 			t.Fatal(err)
 		}
-		if r.Digest, err = sample.ParseDigest(digest); err != nil {
+		r.Digest, err = sample.ParseDigest(digest)
+		if err != nil {
 			t.Fatal(err)
 		}
 
