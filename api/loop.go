@@ -11,7 +11,8 @@ const (
 	NightWaiting  = "waiting"
 )
 
-// The actions of a [LoopEntry]. People take the first four. The last two say whether the folder production
+// The actions of a [LoopEntry]. People take the first four, and the loop itself may take the first two.
+// The last two say whether the folder production
 // and the command on_promotion have got the model.
 const (
 	LoopPromote      = "promote"
@@ -35,6 +36,8 @@ type Night struct {
 	Model       *NightModel       `json:"model,omitempty"`
 	Figures     []ModelFigure     `json:"figures,omitempty" doc:"Those of the night's model, and of earlier ones that it has measured"`
 	Comparisons []NightComparison `json:"comparisons,omitempty" doc:"The evidence of the decision"`
+	Challengers []Challenger      `json:"challengers,omitempty" doc:"The earlier models that people's answers compare with production"`
+	Teacher     *NightTeacher     `json:"teacher,omitempty" doc:"Omitted unless the night has photographs and a classifier with predict"`
 
 	Generated       uint64  `json:"generated,omitempty" doc:"The new samples"`
 	Cost            Cost    `json:"cost,omitzero" required:"false" doc:"The cost of generating them"`
@@ -49,8 +52,30 @@ type NightPhotographs struct {
 	Changed      bool   `json:"changed,omitempty" doc:"They are unlike those of the earlier nights"`
 	FitsCamera   bool   `json:"fits_camera,omitempty" doc:"The camera was fitted to them"`
 	AskedLabels  int    `json:"asked_labels,omitempty"`
-	RandomLabels int    `json:"random_labels,omitempty" doc:"Those of asked_labels that the server has drawn at random"`
-	CanMeasure   bool   `json:"can_measure,omitempty" doc:"The project can measure its models on random labels"`
+	Budget       int    `json:"budget,omitempty" doc:"The key ask. Later nights repay the labels that a night has asked for beyond it"`
+	CanMeasure   bool   `json:"can_measure,omitempty" doc:"The project has the command predict"`
+	Answers      int    `json:"answers,omitempty" doc:"The answers for recent photographs that measure production"`
+	LastAnswered string `json:"last_answered,omitempty" format:"date" doc:"The day of the newest photograph with an answer"`
+}
+
+// Lead is the accuracy of a classifier minus that of the models in production, on people's weighted answers.
+type Lead struct {
+	Value    float64    `json:"value"`
+	Interval [2]float64 `json:"interval" doc:"The 95% confidence interval"`
+	Answers  int        `json:"answers"`
+}
+
+// Challenger is a model outside production that has not trained on the newest answers.
+type Challenger struct {
+	Model string `json:"model"`
+	Lead  *Lead  `json:"lead,omitempty" doc:"Omitted while there are too few answers"`
+}
+
+// NightTeacher describes the regression that guesses the classes of unlabelled photographs.
+type NightTeacher struct {
+	Encoder string `json:"encoder,omitempty" doc:"The key encoder, or the words edge descriptor. Omitted if there is no teacher, because the photographs need an encoder"`
+	IsOn    bool   `json:"on" doc:"The night's model has trained on its guesses"`
+	Lead    *Lead  `json:"lead,omitempty" doc:"Omitted while there are too few answers"`
 }
 
 // NightModel is a trained model. Hone does not store its files.
@@ -61,19 +86,24 @@ type NightModel struct {
 	TrainedOn []string `json:"trained_on" doc:"Dataset versions"`
 	Samples   int      `json:"samples"`
 	Labels    int      `json:"labels" doc:"The labelled real examples among its training data"`
+	Guesses   int      `json:"guesses,omitempty" doc:"The unlabelled photographs among its training data, under the teacher's classes"`
 }
 
-// ModelFigure is a model's result on one evaluation set.
+// ModelFigure is a model's result on one evaluation set, or that of the models in production on some days' photographs.
 type ModelFigure struct {
 	Model         string      `json:"model"`
 	EvalSet       string      `json:"eval_set"`
-	Random        bool        `json:"random,omitempty" doc:"The set has random recent photographs, and is not the fixed set"`
+	Random        bool        `json:"random,omitempty" doc:"The figure is from the answers for randomly drawn photographs, and not from the fixed set"`
 	Measured      bool        `json:"measured,omitempty" doc:"The command predict has applied the model's file. Otherwise the trainer has reported the figure"`
 	Metric        string      `json:"metric,omitempty" doc:"Omitted for accuracy"`
 	LowerIsBetter bool        `json:"lower_is_better,omitempty"`
 	Value         float64     `json:"value"`
 	Interval      *[2]float64 `json:"interval,omitempty" doc:"The 95% confidence interval of an accuracy"`
 	Examples      int64       `json:"examples" doc:"0 if the trainer reports only totals"`
+
+	FirstDay string  `json:"first_day,omitempty" format:"date" doc:"With random: the first day of the photographs"`
+	LastDay  string  `json:"last_day,omitempty" format:"date"`
+	None     float64 `json:"none,omitempty" doc:"With random: the share of the photographs that show none of the classes. They count as failures"`
 }
 
 // NightComparison compares a night's model with an earlier one, in one measure on one set.
@@ -85,16 +115,18 @@ type NightComparison struct {
 	Old          float64  `json:"old"`
 	New          float64  `json:"new"`
 	Worse        []string `json:"worse,omitempty" doc:"The first slices with a significant loss"`
+	IsTolerated  bool     `json:"tolerated,omitempty" doc:"The losses are moderate, and are left to the answers to judge"`
 	WorstSlice   string   `json:"worst_slice,omitempty" doc:"The largest of these losses, with its figures"`
 	PossibleLoss float64  `json:"possible_loss" doc:"The largest overall loss that could have gone unseen"`
 }
 
 // LoopEntry is an entry in the history of a nightly loop: a night, or an action.
 type LoopEntry struct {
-	Night  *Night `json:"night,omitempty" doc:"It replaces an earlier entry of the same day"`
-	Action string `json:"action,omitempty" enum:"promote,rollback,hold,release,deployed,deploy_failed"`
-	Model  string `json:"model,omitempty" doc:"The model that the action puts into production, or has deployed"`
-	At     string `json:"at,omitempty" format:"date-time" doc:"Set by the server"`
+	Night       *Night `json:"night,omitempty" doc:"It replaces an earlier entry of the same day"`
+	Action      string `json:"action,omitempty" enum:"promote,rollback,hold,release,deployed,deploy_failed"`
+	Model       string `json:"model,omitempty" doc:"The model that the action puts into production, or has deployed"`
+	IsAutomatic bool   `json:"automatic,omitempty" doc:"The loop has taken the action, because of people's answers"`
+	At          string `json:"at,omitempty" format:"date-time" doc:"Set by the server"`
 	Steer
 }
 
@@ -109,12 +141,13 @@ type LoopChange struct {
 type LoopSummary struct {
 	Name       string       `json:"name" example:"signs-nightly"`
 	Production *NightModel  `json:"production,omitempty"`
-	Figure     *ModelFigure `json:"figure,omitempty" doc:"That model's result on random recent photographs, or else on the fixed set"`
+	Figure     *ModelFigure `json:"figure,omitempty" doc:"Production's accuracy on recent photographs, or else that model's result on the fixed set"`
 	Last       *Night       `json:"last_night,omitempty"`
 
 	Why      string     `json:"why" doc:"Which model is in production, and why"`
 	Quality  string     `json:"quality" doc:"How good it is"`
 	Training string     `json:"training" doc:"What it was trained on"`
+	Teacher  string     `json:"teacher,omitempty" doc:"Whether the last night has used guesses, and how good the teacher is"`
 	Cost     string     `json:"cost" doc:"What the last night has cost"`
 	Steps    []LoopStep `json:"steps" doc:"What a person should do"`
 }

@@ -56,10 +56,6 @@ func (r *Request) gate(ctx context.Context, names [2]string, scope Scope) (*Gate
 	if err != nil {
 		return nil, err
 	}
-	pairings = slices.DeleteFunc(pairings, func(p *pairing) bool {
-		isNamed := scope.WithoutTotalsOf != "" && humanize.Unversioned(p.set.Name) == scope.WithoutTotalsOf
-		return isNamed && p.overall().Kind == losses.Total
-	})
 
 	trained, hasTrained := lists.First(omitted, func(row setRow) bool { return row.IsTrainedOn })
 	if hasTrained && len(pairings) == 0 {

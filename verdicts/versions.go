@@ -16,8 +16,6 @@ type Scope struct {
 	Space, EvalSet string
 	// IsRequired, if set, selects the sets on which the models must be comparable for the new one to pass.
 	IsRequired func(set string) bool
-	// WithoutTotalsOf names a set whose totals, such as a mAP, decide nothing. It has no version.
-	WithoutTotalsOf string
 }
 
 // Versions decides whether the second of two model versions, given as LINE@VERSION, may replace the first.

@@ -1,4 +1,4 @@
-"""Measures the model that hone night keeps in production, beside cron scripts. See bench/NIGHTLY.md.
+"""Measures the model that hone night keeps in production, beside cron scripts with as many labels. See bench/NIGHTLY.md.
 
 Each seed's result is stored, so a repeated command resumes.
 """
@@ -7,219 +7,181 @@ from __future__ import annotations
 
 import argparse
 import json
-import resource
-import shlex
-import subprocess
-import sys
+import shutil
 import tempfile
-import time
-from collections.abc import Iterator
-from datetime import date, timedelta
-from itertools import islice
 from pathlib import Path
 from typing import Any
 
-import night_trainer
 import numpy as np
-import yaml
+from night_project import Project
+from night_scripts import Features, Scripts
+from night_trainer import FAULTS, Backbone, digest_of
+from night_worlds import World, from_deployment, from_folder
 from nightly import interval
-from nightly_model import Array
-from photographs import NIGHTLY_LABELS, NIGHTLY_SAMPLES, Run
-from photographs_model import Ridge, plain_features
-from photographs_tasks import DEPLOYMENTS, Deployment
-from PIL import Image
-from task import Data, taken
+from photographs_features import Array
+from photographs_tasks import DEPLOYMENTS
 
-FIRST_DAY = date(2025, 1, 1)
-FIXED_EXAMPLES = 500
-LABEL_SHARE = 0.4  # Hone's default
-TRAINER = shlex.join([sys.executable, night_trainer.__file__])
-CRON_ARMS = ("random", "margin", "random, all labels", "margin, all labels")
+from hone.tag._embedding import SIDE, embed
+from hone.tag.encoder import DEFAULT, Encoder
 
+Rows = list[dict[str, Any]]
 
-def run(words: list[str], folder: Path) -> tuple[str, float]:
-    """Runs a command, and returns its output and the CPU seconds of all its processes."""
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    done = subprocess.run(words, cwd=folder, text=True, capture_output=True, check=False)
-    if done.returncode:
-        raise RuntimeError(f"{shlex.join(words)} failed:\n{done.stderr}")
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return done.stdout, after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+BACKBONES = {"head": ("timm/resnet18.a1_in1k", 224), "probe": (DEFAULT, SIDE)}
+MULTIPLES = (1.5, 2, 3, 4)  # of Hone's labels, for further margin scripts
+SETTLED = 14  # the first night whose figure is judged
 
 
-def save(images: Array, paths: list[Path]) -> None:
-    for image, path in zip(images, paths):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        Image.fromarray(image).save(path)
+def images_of(world: World) -> dict[str, bytes]:
+    parts = (world.pool, world.fixed, *world.days, *world.tests)
+    return {digest_of(content): content for content in {content for part in parts for content, _ in part}}
 
 
-class Nights(Run):
-    """The nights of one seed. The even rows of the first test split are the fixed set, and the odd rows measure."""
-
-    def __init__(self, deployment: Deployment, seed: int, options: argparse.Namespace) -> None:
-        super().__init__(deployment, seed, options)
-        self._classes: list[str] = self._class_factor["levels"]
-
-    def _accuracy(self, model: Ridge, classes: list[str], night: int) -> float:
-        inputs, labels = taken(self._tests[night // self._options.nights], np.s_[1::2])
-        predicted = np.array(classes)[model.probabilities(inputs).argmax(axis=1)]
-        return 100 * float(np.mean(predicted == np.array(self._classes)[labels]))
-
-    def _launch(self, project: Path) -> None:
-        """Writes the project, runs its experiment with one seed, and adds the lines of the loop."""
-        images, labels = taken(self._deployment.phases[0].test, np.s_[: 2 * FIXED_EXAMPLES : 2])
-        save(images, [project / f"test/{self._classes[label]}/{n}.png" for n, label in enumerate(labels)])
-        save(self._days[0][0], [project / f"photos/{n}.png" for n in range(len(self._days[0][0]))])
-
-        campaign = {"name": self._deployment.name, "space": self._space_name, "generator": "images", "seed": self._seed}
-        campaign |= {"samples": NIGHTLY_SAMPLES, "unit_size": 256, "quota_by": self._class_factor["name"]}
-        settings: dict[str, Any] = {
-            "generator": shlex.join([sys.executable, str(self._deployment.generator)]),
-            "train": TRAINER + " train {data} {results}",
-            "format": "imagefolder",
-            "validation": "test",
-            "outcomes": {"held-out": "predictions.csv"},
-            "like": "photos",
-        }
-        for name, document in {"space": self._space, "campaign": campaign, "hone": settings}.items():
-            (project / f"{name}.yaml").write_text(yaml.safe_dump(document))
-        run([self._options.hone, "run", "--listen", "127.0.0.1:0"], project)
-
-        settings["nightly"] = {"photographs": "../camera", "samples": NIGHTLY_SAMPLES, "ask": NIGHTLY_LABELS}
-        settings["nightly"] |= {"model": "model.npz", "keep": self._options.keep}
-        settings["predict"] = TRAINER + " predict {model} {images} {results}"
-        (project / "hone.yaml").write_text(yaml.safe_dump(settings))
-
-    def _answer(self, project: Path, night: int) -> None:
-        """Labels the requested photographs, by sorting their folder."""
-        truth = {image.tobytes(): label for image, label in zip(*self._days[night])}
-        for file in list((project / "hone-results/to-label").glob("*.png")):
-            label = truth[np.asarray(Image.open(file)).tobytes()]
-            file.rename(file.parent / self._classes[label] / file.name)
-
-    def _cron_seconds(self, project: Path, day: Path) -> float:
-        """The CPU time of a cron script's night: it renders, trains on a folder of the same size, and predicts."""
-        began = time.process_time()
+def stored_embeddings(world: World, name: str, side: int, store: Path) -> Path:
+    """Embeds each image of a world once for all seeds, with the code that hone night runs. Returns their folder."""
+    folder = store / "embeddings" / f"{name.replace('/', '-')}-{side}"
+    folder.mkdir(parents=True, exist_ok=True)
+    missing = {digest: content for digest, content in images_of(world).items() if not (folder / digest).exists()}
+    if name == "noise":
+        for digest in missing:
+            np.random.default_rng(int(digest, 16)).standard_normal(64).astype("<f4").tofile(folder / digest)
+    elif missing:
         with tempfile.TemporaryDirectory() as scratch:
-            images = np.stack([image for image, _ in islice(self._equal_samples(), NIGHTLY_SAMPLES)])
-            save(images, [Path(scratch, f"{n}.png") for n in range(len(images))])
-            seconds = time.process_time() - began
-
-            data = project / f"hone-results/{self._deployment.name}-nightly/data"
-            commands = (
-                [sys.executable, "-c", f"import {self._deployment.generator.stem}"],
-                [*shlex.split(TRAINER), "train", str(data), scratch],
-                [*shlex.split(TRAINER), "predict", f"{scratch}/model.npz", str(day), scratch],
-            )
-            return seconds + sum(run(words, self._deployment.generator.parent)[1] for words in commands)
-
-    def with_hone(self, folder: Path) -> Iterator[dict[str, Any]]:
-        """Yields the figures of each night."""
-        project = folder / "project"
-        self._launch(project)
-        launched = None
-        for night, (images, _) in enumerate(self._days):
-            day = (FIRST_DAY + timedelta(night)).isoformat()
-            save(images, [folder / f"camera/{day}/{n}.png" for n in range(len(images))])
-            words = [self._options.hone, "night", "--date", day, "--listen", "127.0.0.1:0", "--output", "json"]
-            output, seconds = run(words, project)
-            result = json.loads(output)
-            self._answer(project, night)
-            if "production" not in result["loop"]:  # a small trial's first model may wait for a person
-                print(f"The first model is promoted although it waits: {result['night']['reason']}.", file=sys.stderr)
-                run([self._options.hone, "model", "promote", day, "--reason", "the launch"], project)
-                result["loop"] = json.loads(run(words, project)[0])["loop"]
-
-            production = night_trainer.load(project / "hone-results/production/model.npz")
-            if night < self._options.nights or launched is None:
-                launched = production
-            ends_phase = (night + 1) % self._options.nights == 0
-            yield {
-                "hone": self._accuracy(*production, night),
-                "launch": self._accuracy(*launched, night),
-                "shown": 100 * result["loop"]["figure"]["value"],
-                "state": result["night"]["state"],
-                "labels": result["night"]["photographs"]["asked_labels"],
-                "seconds": seconds,
-                "cron_seconds": self._cron_seconds(project, folder / "camera" / day) if ends_phase else None,
-            }
-
-    def with_cron(self, arm: str, asked: list[int]) -> Iterator[float]:
-        """Yields each night's accuracy, with the trainer's model and Hone's share of labels. Nothing is refused."""
-        samples = self._training_set("equal")
-        model = Ridge(len(self._classes), night_trainer.SEED)
-        labelled: set[bytes] = set()
-        answers: Data | None = None
-        for night, (images, labels) in enumerate(self._days):
-            model.add(*taken(samples, np.s_[night * NIGHTLY_SAMPLES : (night + 1) * NIGHTLY_SAMPLES]), is_real=False)
-            if night == 0:  # as many samples as Hone's experiment adds
-                model.add(*taken(samples, np.s_[-NIGHTLY_SAMPLES:]), is_real=False)
-            if answers is not None:
-                model.add(*answers, is_real=True)
-            model.fit(real_share=LABEL_SHARE)
-            yield self._accuracy(model, self._classes, night)
-
-            rows = np.flatnonzero([image.tobytes() not in labelled for image in images])  # in random order
-            if arm.startswith("margin"):
-                ranked = np.sort(model.probabilities(plain_features(images[rows])), axis=1)
-                rows = rows[np.argsort(ranked[:, -1] - ranked[:, -2])]
-            rows = rows[: asked[night] if arm.endswith("all labels") else NIGHTLY_LABELS]
-            labelled |= {images[row].tobytes() for row in rows}
-            answers = (plain_features(images[rows]), labels[rows])
+            for digest, content in missing.items():
+                Path(scratch, digest).write_bytes(content)
+            paths = {digest: str(Path(scratch, digest)) for digest in missing}
+            embed(Encoder(name, side, with_patches=True), paths, folder)
+    return folder
 
 
-def measure(deployment: Deployment, seed: int, options: argparse.Namespace) -> list[dict[str, Any]]:
-    """Returns a row for each night."""
-    path = options.store / f"night-{deployment.name}-seed-{seed}-nights-{options.nights}-keep-{options.keep}.json"
+def write_backbone(world: World, options: argparse.Namespace, folder: Path) -> str:
+    """Returns the trainer's argument BACKBONE."""
+    if not options.photographs:
+        return "ridge"
+    embeddings = stored_embeddings(world, *BACKBONES[options.trainer], options.store)
+    digests = list(images_of(world))
+    np.savez(folder / "backbone.npz", digests=digests, vectors=[np.fromfile(embeddings / d, "<f4") for d in digests])
+    return str(folder / "backbone.npz")
+
+
+def play(world: World, seed: int, options: argparse.Namespace, folder: Path) -> Rows:
+    """Returns a row for each night, with the accuracies of Hone and of the scripts."""
+    backbone = write_backbone(world, options, folder)
+    features = Features(Backbone(backbone))
+    encoder = options.encoder if options.encoder != "none" else None
+    is_stored = encoder and world.pool and not options.cold  # rendered samples cannot be embedded beforehand
+    embeddings = stored_embeddings(world, options.encoder, SIDE, options.store) if is_stored else None
+
+    faulty_nights = [len(world.days) * (number + 1) // (len(FAULTS) + 1) for number in range(len(FAULTS))]
+    faults = dict(zip(faulty_nights, np.random.default_rng(seed).permutation(FAULTS).tolist())) if options.faults else {}
+    project = Project(options.hone, folder, world, seed, backbone, features, encoder, embeddings, options.delay, faults)
+    rows = list(project.play())
+
+    scripts = Scripts(world, features, project.samples, options.delay)
+    asked = [row["labels"] for row in rows]
+    arms = {"margin": scripts.play(scripts.evenly(sum(asked)))}
+    if not options.margin_only:
+        arms["margin, with Hone's bursts"] = scripts.play(asked)
+        arms["margin and self-training"] = scripts.play(scripts.evenly(sum(asked)), self_trains=True)
+        arms |= {f"margin, {times} times the labels": scripts.play(scripts.evenly(times * sum(asked))) for times in MULTIPLES}
+    return [row | {"scripts": {arm: arms[arm][night] for arm in arms}} for night, row in enumerate(rows)]
+
+
+def measure(world: World, seed: int, options: argparse.Namespace) -> Rows:
+    settings = (options.trainer, options.encoder, options.nights, options.delay, options.faults, options.margin_only)
+    path = options.store / ("-".join(map(str, (world.name, *settings, options.cold, seed))).replace("/", "-") + ".json")
     if not path.exists():
-        nights = Nights(deployment, seed, options)
         with tempfile.TemporaryDirectory() as scratch:
-            rows = list(nights.with_hone(options.folder or Path(scratch)))
-        for arm in CRON_ARMS:
-            for row, accuracy in zip(rows, nights.with_cron(arm, [row["labels"] for row in rows])):
-                row[arm] = accuracy
-        path.write_text(json.dumps(rows))
+            path.write_text(json.dumps(play(world, seed, options, options.folder or Path(scratch))))
     return list(json.loads(path.read_text()))
 
 
-def report(runs: list[list[dict[str, Any]]], first_phase: int) -> None:
-    """Prints the accuracies after the first phase, and the cost of the nights."""
+def labels_needed(accuracies: dict[str, Array], own: float) -> str:
+    """How many times Hone's labels the margin script needs for Hone's accuracy, by linear interpolation."""
+    curve = [accuracies["margin"].mean(), *(accuracies[f"margin, {times} times the labels"].mean() for times in MULTIPLES)]
+    if own > max(curve):
+        return f"over {MULTIPLES[-1]}"
+    return "at most 1" if own <= curve[0] else f"{np.interp(own, np.maximum.accumulate(curve), (1, *MULTIPLES)):.1f}"
 
-    def means(column: str) -> Array:
-        return np.array([np.mean([row[column] for row in rows[first_phase:]]) for rows in runs])
 
-    print(f"Hone: {means('hone').mean():.1f} %\n\n| baseline | accuracy | Hone's gain |\n| --- | --- | --- |")
-    for arm in ("launch", *CRON_ARMS):
-        print(f"| {arm} | {means(arm).mean():.1f} % | {interval(means('hone') - means(arm))} |")
-
+def report_loop(runs: list[Rows]) -> None:
+    """Prints what the loop has asked for, decided and stated."""
     nights = [row for rows in runs for row in rows]
-    later = [row for rows in runs for row in rows[first_phase:]]
-    timed = [row for row in nights if row["cron_seconds"]]
-    print(f"\nlabels in a run: {sum(row['labels'] for row in nights) / len(runs):.0f}")
-    print(f"refused models in a run: {sum(row['state'] == 'refused' for row in nights) / len(runs):.1f}")
-    print(f"error of the figure shown: {np.mean([abs(row['shown'] - row['hone']) for row in later]):.1f} points")
-    own, cron = (np.mean([row[column] for row in timed]) for column in ("seconds", "cron_seconds"))
-    print(f"CPU seconds of a phase's last night: {own:.1f}, against {cron:.1f} for the script; ratio {own / cron:.2f}")
+    print(f"labels in a run: {sum(row['labels'] for row in nights) / len(runs):.0f}")
+    print(f"nights with guesses: {100 * np.mean([row['guesses'] > 0 for row in nights]):.0f} %")
+    print(f"sound models refused: {100 * np.mean([row['state'] == 'refused' for row in nights if not row['fault']]):.1f} %")
+    print(f"models that waited: {sum(row['state'] == 'waiting' for row in nights)}")
+    faulty = [any(row["production"] == night["day"] for row in rows) for rows in runs for night in rows if night["fault"]]
+    if faulty:
+        print(f"faulty models that reached production: {sum(faulty)} of {len(faulty)}")
+
+    stated = [row for rows in runs for row in rows[SETTLED:] if "interval" in row]
+    if stated:
+        covered = np.mean([row["interval"][0] <= row["truth"] <= row["interval"][1] for row in stated])
+        width = np.mean([np.ptp(row["interval"]) for row in stated])
+        print(f"the figure's interval: ± {50 * width:.1f}, covers {100 * covered:.0f} %")
+    print(f"CPU seconds of a night, with its training: {np.mean([row['seconds'] for row in nights]):.1f}")
+
+
+def report(runs: list[Rows], first: int) -> None:
+    """Prints the accuracies from the night first on."""
+    own = np.array([np.mean([row["hone"] for row in rows[first:]]) for rows in runs])
+    accuracies = {
+        arm: np.array([np.mean([row["scripts"][arm] for row in rows[first:]]) for rows in runs])
+        for arm in runs[0][0]["scripts"]
+    }
+    print(f"Hone: {own.mean():.1f} %\n\n| script | accuracy | Hone's gain |\n| --- | --- | --- |")
+    for arm, accuracy in accuracies.items():
+        print(f"| {arm} | {accuracy.mean():.1f} % | {interval(own - accuracy)} |")
+    print()
+    report_loop(runs)
+    if len(accuracies) > 1:
+        print(f"the script needs {labels_needed(accuracies, own.mean())} times the labels")
+    print(f"gain {interval(own - accuracies['margin'])} points over the margin script")
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    source = parser.add_mutually_exclusive_group(required=True)
+    source.add_argument("task", nargs="?", choices=DEPLOYMENTS, help="small images with rendered samples; needs --data")
+    source.add_argument("--photographs", type=Path, help="FOLDER/PHASE/CLASS/IMAGE; the first phase stands in for samples")
+    parser.add_argument("--trainer", choices=BACKBONES, default="head", help="for --photographs: on ResNet-18, or DINOv2")
+    parser.add_argument("--encoder", help=f"a model, noise or none; default: {DEFAULT} for --photographs, or else none")
+    parser.add_argument("--hone", default="hone", help="the binary")
+    parser.add_argument("--data", type=Path, help="the folder that has gtsrb, mnist and Chars74K")
+    parser.add_argument("--store", type=Path, help="a folder that keeps embeddings, and the results of one build")
+    parser.add_argument("--seeds", type=int, default=4)
+    parser.add_argument("--first-seed", type=int, default=11)
+    parser.add_argument("--nights", type=int, help="of each phase; default: 12 for --photographs, or else 10")
+    parser.add_argument("--delay", type=int, default=1, help="the nights until a question is answered")
+    parser.add_argument("--faults", action="store_true", help="plant four faulty trainings, which the scripts do not get")
+    parser.add_argument("--margin-only", action="store_true", help="leave out the further scripts")
+    parser.add_argument("--cold", action="store_true", help="let each night run the encoder, instead of using the store")
+    parser.add_argument("--folder", type=Path, help="an empty folder in which to leave the project of a single seed")
+
+    options = parser.parse_args()
+    if options.task and not options.data:
+        parser.error("a task needs --data")
+    options.hone = str(Path(shutil.which(options.hone) or options.hone).absolute())
+    options.folder = options.folder and options.folder.absolute()
+    options.encoder = options.encoder or (DEFAULT if options.photographs else "none")
+    options.nights = options.nights or (12 if options.photographs else 10)
+    return options
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("task", choices=DEPLOYMENTS)
-    parser.add_argument("--hone", default="hone", help="the binary, by its name or its absolute path")
-    parser.add_argument("--data", type=Path, required=True, help="the folder that has gtsrb, mnist and Chars74K")
-    parser.add_argument("--store", type=Path, required=True, help="a folder that keeps the results of one build")
-    parser.add_argument("--seeds", type=int, default=4)
-    parser.add_argument("--first-seed", type=int, default=11)
-    parser.add_argument("--nights", type=int, default=10, help="of each phase")
-    parser.add_argument("--keep", type=int, default=90, help="the nights whose samples Hone trains on")
-    parser.add_argument("--folder", type=Path, help="an absolute path at which to leave the project of a single seed")
-    parser.set_defaults(wide=False)
-    options = parser.parse_args()
-
-    options.store.mkdir(parents=True, exist_ok=True)
-    deployment = DEPLOYMENTS[options.task](options.data)
-    seeds = range(options.first_seed, options.first_seed + options.seeds)
-    report([measure(deployment, seed, options) for seed in seeds], options.nights)
+    options = parse_options()
+    deployment = DEPLOYMENTS[options.task](options.data) if options.task else None
+    with tempfile.TemporaryDirectory() as scratch:
+        options.store = (options.store or Path(scratch)).absolute()
+        options.store.mkdir(parents=True, exist_ok=True)
+        runs = []
+        for seed in range(options.first_seed, options.first_seed + options.seeds):
+            if deployment:
+                world = from_deployment(deployment, seed, options.nights)
+            else:
+                world = from_folder(options.photographs.absolute(), seed, options.nights)
+            runs.append(measure(world, seed, options))
+    report(runs, world.unmeasured)
 
 
 if __name__ == "__main__":

@@ -18,7 +18,8 @@ import numpy as np
 import yaml
 from nightly import interval
 from nightly_model import Array
-from photographs_model import Ridge, plain_features
+from photographs_features import plain_features
+from photographs_model import Ridge
 from photographs_tasks import DEPLOYMENTS, Deployment
 from PIL import Image
 from service import Service, service

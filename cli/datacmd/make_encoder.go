@@ -15,6 +15,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/program/pythonpackage"
 )
 
 var errEncoder = errors.New("the encoder failed")
@@ -30,7 +31,7 @@ func encoderName(c *cli.Context) string {
 // encoder is the Python process of --encoder. It runs a pretrained model that scores each round's samples for their
 // likeness to the real examples, and posts the scores as a training job would.
 type encoder struct {
-	python *embeddedPython
+	python *pythonpackage.Python
 	stdin  io.WriteCloser
 	cancel context.CancelFunc
 	// wait returns the result of the process, and may be called repeatedly.
@@ -40,14 +41,14 @@ type encoder struct {
 // startEncoder returns once the model is loaded, so that a wrong name or a missing package is reported before a
 // campaign exists.
 func (m *makeRun) startEncoder(c *cli.Context) (*encoder, error) {
-	python, err := openPython(c.Context, "--encoder")
+	python, err := pythonpackage.Open(c.Context, "--encoder")
 	if err != nil {
 		return nil, err
 	}
 	m.notef("Loading the encoder %s. The campaign advances only while this command runs.", encoderName(c))
 
 	ctx, cancel := context.WithCancel(c.Context)
-	program := python.command(ctx, flags.Servers(c), "hone.tag._likeness", encoderName(c))
+	program := python.Command(ctx, flags.Servers(c), "hone.tag._likeness", encoderName(c))
 	program.Stderr = os.Stderr // unlike m.stderr, a file can safely be shared with the progress bar
 	program.Cancel = func() error { return program.Process.Kill() }
 
@@ -90,7 +91,7 @@ func (e *encoder) start(program *exec.Cmd) error {
 func (e *encoder) stop() {
 	e.cancel()
 	_ = e.wait()
-	e.python.close()
+	e.python.Close()
 }
 
 // followWithEncoder follows the campaign while the encoder, if there is one, scores its rounds. It fails if the encoder

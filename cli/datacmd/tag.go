@@ -16,6 +16,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/program/pythonpackage"
 )
 
 // TagCommand returns `hone tag`.
@@ -265,13 +266,13 @@ func runTagger[T any](c *cli.Context, function string, options map[string]any) (
 	if err != nil {
 		return result, err
 	}
-	python, err := openPython(c.Context, "hone tag")
+	python, err := pythonpackage.Open(c.Context, "hone tag")
 	if err != nil {
 		return result, err
 	}
-	defer python.close()
+	defer python.Close()
 
-	program := python.command(c.Context, flags.Servers(c), "hone.tag.__main__", function, string(arguments))
+	program := python.Command(c.Context, flags.Servers(c), "hone.tag.__main__", function, string(arguments))
 	var out bytes.Buffer
 	program.Stdin = c.App.Reader
 	program.Stdout = &out
@@ -280,7 +281,7 @@ func runTagger[T any](c *cli.Context, function string, options map[string]any) (
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() > 0 {
 			return result, cmdutil.SilentExit(exit.ExitCode())
 		}
-		return result, fmt.Errorf("tag: %s: %w", python.interpreter, err)
+		return result, fmt.Errorf("tag: %s: %w", python.Interpreter, err)
 	}
 	err = json.Unmarshal(out.Bytes(), &result)
 	return result, err

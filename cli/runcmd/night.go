@@ -3,6 +3,7 @@ package runcmd
 import (
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,7 +14,6 @@ import (
 	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/internal/humanize"
-	"hone/internal/lists"
 	"hone/runner/generation/embedded"
 	"hone/runner/night"
 	"hone/runner/workspace"
@@ -145,12 +145,14 @@ func describePhotographs(p *api.NightPhotographs) string {
 }
 
 func describeNewModel(n *api.Night) string {
-	own := lists.Filter(n.Figures, func(f api.ModelFigure) bool { return f.Model == n.Model.Name })
-	figures := lists.Map(own, func(f api.ModelFigure) string { return promotion.DescribeFigure(&f) })
-	return humanize.Optional("%s.", humanize.List(figures))
+	figure := promotion.FixedFigure(n)
+	if figure == nil {
+		return ""
+	}
+	return promotion.DescribeFigure(figure) + "."
 }
 
-// ProductionCommands returns the subcommands of `hone model` with which a person changes the model in production.
+// ProductionCommands returns the subcommands of `hone model` with which a person changes or audits the model in production.
 func ProductionCommands() []*cli.Command {
 	command := func(action, arguments, summary, description, example string) *cli.Command {
 		return &cli.Command{
@@ -173,7 +175,36 @@ func ProductionCommands() []*cli.Command {
 		command(api.LoopHold, "", "keep the model in production until it is released",
 			"The nights go on, but promote no model.", `hold --reason "audit week"`),
 		command(api.LoopRelease, "", "let the nights promote models again", "Ends a hold, also that of a rollback.", "release"),
+		{
+			Name:      "audit",
+			Usage:     "ask for N random labels that measure production",
+			ArgsUsage: "N",
+			Description: `Asks for N labels besides the nightly budget, at random among the recent photographs. The next night
+counts the answers in production's figure, and then trains on them.
+Run it in the project's folder. See docs/nightly.md.
+
+Example:
+   hone model audit 100`,
+			Flags:  []cli.Flag{projectServerFlag()},
+			Action: cmdutil.OneArg("N", auditLoop),
+		},
 	}
+}
+
+func auditLoop(c *cli.Context, argument string) error {
+	count, err := strconv.Atoi(argument)
+	if err != nil || count < 1 {
+		return usage.Errorf("N is %q: write a number of labels, such as 100", argument)
+	}
+	return night.Audit(c.Context, projectOptions(c), count, func(result *night.Audited) error {
+		return cmdutil.Show(c, result, func(w io.Writer) {
+			if result.Asked < count {
+				fmt.Fprintf(w, "Only %s can be audited.\n", humanize.Count(result.Asked, "recent photograph"))
+			}
+			fmt.Fprintf(w, "Asked for %s; to answer, sort the files in %s. The next night counts the answers.\n",
+				humanize.Count(result.Asked, "label"), result.Sorting)
+		})
+	})
 }
 
 func actOnLoop(c *cli.Context, action string) error {

@@ -98,6 +98,8 @@ type Results struct {
 	Distinct, Unseen int64
 	// Origin is equal for two files' results if they summarise the same examples. It is empty if the rows name these.
 	Origin string
+	// Numbering has the classes for which the file's numbers stand. It is nil if the file has the classes' names.
+	Numbering map[int]string
 }
 
 // reading is the state of a call of Read.
@@ -130,6 +132,7 @@ func Read(ctx context.Context, path string, options Options) (*Results, error) {
 	defer os.Remove(r.selectionFile())
 
 	err := r.read(ctx)
+	r.results.Numbering = r.reader.Classes.Used
 	if len(r.results.Doubts) > 0 { // a wrong guess may also be the cause of an error
 		err = r.errorf("%s", humanize.Printable(strings.Join(r.results.Doubts, " ")))
 	}

@@ -49,6 +49,8 @@ type Folder struct {
 	HoldsOut bool
 	// Mixing, if set, adds real examples to the samples.
 	Mixing *Mixing
+	// Guess, if set, returns photographs to add to class folders. Update calls it once the folder has all other examples.
+	Guess func(*Folder) ([]Guess, error)
 	// TestMasks has the paths of the masks in each folder of evaluation data.
 	TestMasks map[string][]string
 	// Further has dataset versions whose samples are added to those of each update.
@@ -203,6 +205,9 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	err = f.complete(ctx, e, keys)
 	if err == nil && f.HoldsOut {
 		err = f.holdOut()
+	}
+	if err == nil && f.Guess != nil {
+		err = f.addGuesses()
 	}
 	if err != nil {
 		return err

@@ -152,3 +152,13 @@ func RemoveAll(dir string) error {
 	}
 	return os.RemoveAll(dir)
 }
+
+// Prune deletes the entries of a folder that are not kept. The folder may be missing.
+func Prune(dir string, isKept func(name string) bool) (err error) {
+	for _, entry := range Entries(dir) {
+		if !isKept(entry.Name()) {
+			err = errors.Join(err, RemoveAll(filepath.Join(dir, entry.Name())))
+		}
+	}
+	return err
+}

@@ -1,7 +1,6 @@
 package night
 
 import (
-	"context"
 	"errors"
 	"path/filepath"
 	"slices"
@@ -17,32 +16,21 @@ import (
 	"hone/runner/userdata/labelrequest"
 )
 
-// labelledFolder has some answers in the project's format.
-type labelledFolder struct {
-	// set is nil if the answers name no class or text, because no reader accepts such a folder.
-	set *labelled.Set
-	// images are the usable photographs, and imageDir is a folder that has nothing else.
-	images   []files.Image
-	imageDir string
-}
-
-// writeAnswers writes the usable ones of some labelled photographs into folders of a name. No answer may stop the loop.
-func writeAnswers(ctx context.Context, s *session, name string, labels []plan.Photograph) (out labelledFolder, _ error) {
-	folder := files.Images{Dir: filepath.Join(s.stateDir, name)}
-	all, err := folder.Update(ctx, s.ws.Client, labels, name+"-")
-	if err != nil {
-		return out, err
-	}
-
+// readAnswers returns the usable ones of some labelled photographs in the project's format. It returns nil if they name no
+// class or text, because no reader accepts such a folder. No answer may stop the loop.
+func readAnswers(s *session, photographs []*plan.Photograph) (*labelled.Set, error) {
 	// To a detector, an image with none of the classes is a background.
-	var usable, unsuitable []files.Image
-	for _, image := range all {
+	var usable, unsuitable []*plan.Photograph
+	isTaken := map[string]bool{}
+	for _, p := range photographs {
 		switch {
-		case labelled.CheckAnswer(s.ws.Script.Format, image.Answer) != nil:
-			unsuitable = append(unsuitable, image)
-		case !image.Answer.None || s.isDetector():
-			usable = append(usable, image)
+		case isTaken[p.Path]:
+		case labelled.CheckAnswer(s.ws.Script.Format, *p.Answer) != nil:
+			unsuitable = append(unsuitable, p)
+		case !p.Answer.None || s.isDetector():
+			usable = append(usable, p)
 		}
+		isTaken[p.Path] = true
 	}
 	if len(unsuitable) > 0 {
 		s.ws.Warnf("Left out %s of a kind that the format %s cannot use, such as that for %s. "+
@@ -50,22 +38,20 @@ func writeAnswers(ctx context.Context, s *session, name string, labels []plan.Ph
 			s.ws.Script.Format, humanize.Printable(unsuitable[0].Example))
 	}
 
-	dir := folder.Dir + "-labelled"
-	out = labelledFolder{images: usable, imageDir: folder.Dir + "-images"}
-	if err := errors.Join(folder.Link(dir, usable), folder.Link(out.imageDir, usable)); err != nil || len(usable) == 0 {
-		return out, err
+	dir := filepath.Join(s.stateDir, "chosen-labelled")
+	if err := files.Link(dir, usable); err != nil || len(usable) == 0 {
+		return nil, err
 	}
-	answers := lists.Map(usable, func(i files.Image) api.Label { return i.Answer })
+	answers := lists.Map(usable, func(p *plan.Photograph) api.Label { return *p.Answer })
 	if _, err := labelled.WriteAnswers(dir, s.ws.Script.Format, answers); err != nil {
-		return out, err
+		return nil, err
 	}
 
 	set, err := labelled.Read(dir, s.ws.Reading(""))
 	if errors.Is(err, labelled.ErrNoLabels) || (err == nil && s.isDetector() && len(set.Classes) == 0) {
-		return out, nil
+		return nil, nil
 	}
-	out.set = set
-	return out, err
+	return set, err
 }
 
 // offeredClasses returns the possible answers. The evaluation data may lack a rare class that a model is trained on.

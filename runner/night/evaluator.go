@@ -3,9 +3,9 @@ package night
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"hone/api"
 	"hone/internal/filetree"
@@ -70,30 +70,58 @@ func (e *evaluator) OnFixedSet(ctx context.Context, model steps.Model, edition i
 	return examples, err
 }
 
-func (e *evaluator) OnLabels(
-	ctx context.Context, models []steps.Model, evalSet string, labels []plan.Photograph,
-) (examples int64, _ error) {
-	answers, err := writeAnswers(ctx, e.session, "hone-random", labels)
-	if err != nil || answers.set == nil {
-		return 0, err
+func (e *evaluator) Predict(
+	ctx context.Context, model steps.Model, photographs plan.Log,
+) (map[*plan.Photograph]plan.Prediction, error) {
+	dir := filepath.Join(e.stateDir, "to-predict")
+	defer filetree.RemoveAll(dir) //nolint:errcheck // the next call removes what is left
+	if err := files.Link(dir, photographs); err != nil {
+		return nil, err
+	}
+	table, err := predict(ctx, e.session, model.Night, dir)
+	if err != nil {
+		return nil, err
+	}
+	classes, err := e.results.Classes(model.Night.Day)
+	if err != nil {
+		return nil, err
 	}
 
-	// East of Greenwich, a night's day may not have begun in UTC, and the server rejects a date in the future.
-	today := time.Now().UTC().Format(time.DateOnly)
-	days := map[string]string{} // by the stem of the file, which is all that a table of predictions must keep
-	for _, image := range answers.images {
-		days[files.StemOf(image.File)] = min(image.Day, today)
+	reader := files.Predictions{Numbering: classes.Predicted, Rename: e.ws.Script.Rename, IsDetector: e.isDetector()}
+	reader.Classes = lists.SortedValues(model.Classes)
+	if reader.Numbering == nil && len(e.ws.Script.Classes) > 0 {
+		reader.Numbering = maps.Collect(slices.All(e.ws.Script.Classes))
 	}
-	dayOf := func(example string) string { return days[files.StemOf(example)] }
+	predictions, err := reader.Read(table, photographs)
+	if err != nil {
+		e.ws.WarnOnce("unread predictions", fmt.Sprintf("predict: the labels are random, and measure no model, because %v.", err))
+		return nil, nil
+	}
+	e.nameModel(model, photographs, predictions)
+	return predictions, nil
+}
 
-	on := trainer.Labelled{GroundTruth: answers.set.Dir, EvalSet: evalSet, DayOf: dayOf}
-	on.Has = func(example string) bool { return dayOf(example) != "" }
-	for _, model := range models {
-		if _, err := e.evaluate(ctx, model, answers.imageDir, on); err != nil {
-			return 0, err
-		}
+// nameModel makes a classifier's predictions count, including those that its table lacks. If the table has no class at all,
+// Hone has misread it, so none counts.
+func (e *evaluator) nameModel(model steps.Model, photographs plan.Log, predictions map[*plan.Photograph]plan.Prediction) {
+	all := slices.Collect(maps.Values(predictions))
+	if len(all) > 0 && !slices.ContainsFunc(all, func(p plan.Prediction) bool { return p.Margin != nil }) {
+		e.ws.WarnOnce("no scores", "predict: Hone asks for random photographs, because the predictions have no scores. "+
+			"Add a column for each class's probability, or the column margin or confidence.")
 	}
-	return int64(len(answers.set.Examples)), nil
+	if e.ws.Script.Format != "imagefolder" {
+		return
+	}
+	if !slices.ContainsFunc(all, func(p plan.Prediction) bool { return p.Class != "" }) {
+		e.ws.WarnOnce("no classes", "predict: the answers measure no model, because the predictions name no class. "+
+			"Add the column prediction.")
+		return
+	}
+	for _, p := range photographs {
+		prediction := predictions[p]
+		prediction.Model = model.Night.Model.Name
+		predictions[p] = prediction
+	}
 }
 
 // evaluate applies a model to a folder of images, and posts its results. It also accepts a classifier's table that has
@@ -106,16 +134,18 @@ func (e *evaluator) evaluate(ctx context.Context, model steps.Model, images stri
 
 	name := model.Night.Model.Name
 	on.Classes = model.Classes
-	examples, failure := e.ws.Trainer.PostPredictions(ctx, name, table, &on)
-	if failure == nil || e.ws.Script.Format != "imagefolder" {
-		return examples, failure
+	results, err := e.ws.Trainer.PostPredictions(ctx, name, table, &on)
+	if err != nil && e.ws.Script.Format == "imagefolder" {
+		topClasses, _ := files.WriteTopClasses(table, on.Has, offeredClasses(e.ws.Project, model)) // the first error says more
+		if topClasses != "" {
+			results, err = e.ws.Trainer.PostPredictions(ctx, name, topClasses, &on)
+		}
 	}
-
-	topClasses, _ := files.WriteTopClasses(table, on.Has, offeredClasses(e.ws.Project, model)) // the first error says more
-	if topClasses == "" {
-		return 0, failure
+	if err != nil {
+		return 0, err
 	}
-	return e.ws.Trainer.PostPredictions(ctx, name, topClasses, &on)
+	classes := files.Classes{Trained: model.Classes, Predicted: results.Numbering}
+	return results.Distinct, e.results.SaveClasses(model.Night.Day, classes)
 }
 
 func (e *evaluator) IsTrainedOn(ctx context.Context, night *api.Night, evalSet string) (bool, error) {

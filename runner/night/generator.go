@@ -24,8 +24,6 @@ import (
 )
 
 const (
-	// nightAuthor is the name under which a night changes its campaigns.
-	nightAuthor = "hone night"
 	// seedStride keeps the seeds of a loop's campaigns apart from those of its experiment.
 	seedStride = 1000
 )
@@ -102,7 +100,7 @@ func (g *generator) storePolicy(ctx context.Context) error {
 	}
 	document, err := project.WithKeys(g.ws.PolicyFile.Text, true /* replace */, yaml.MapItem{Key: "name", Value: g.name})
 	if err == nil {
-		_, err = g.ws.Client.PutPolicy(ctx, document, api.Because{Author: nightAuthor})
+		_, err = g.ws.Client.PutPolicy(ctx, document, api.Because{Author: plan.Author})
 	}
 	if err != nil {
 		return specfile.WithPath(g.ws.Path(g.ws.PolicyFile.Name), err)
@@ -120,7 +118,7 @@ func (g *generator) Find(ctx context.Context, name string) (_ api.Campaign, isUs
 }
 
 func (g *generator) Close(ctx context.Context, name string) error {
-	_, err := g.ws.Client.CloseCampaign(ctx, name, api.Steer{Author: nightAuthor, Reason: "the project was edited"})
+	_, err := g.ws.Client.CloseCampaign(ctx, name, api.Steer{Author: plan.Author, Reason: "the project was edited"})
 	return err
 }
 
@@ -141,7 +139,7 @@ func (g *generator) Generate(
 			Samples: new(before.Samples + g.ws.Nightly.Samples),
 			Rounds:  &round,
 			Version: before.Version,
-			Steer:   api.Steer{Author: nightAuthor, Reason: "the night of " + g.day},
+			Steer:   api.Steer{Author: plan.Author, Reason: "the night of " + g.day},
 		}
 		_, err = g.ws.Client.ExtendCampaign(ctx, name, extension)
 	}

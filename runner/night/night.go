@@ -10,9 +10,9 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/runner/generation/embedded"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
@@ -121,11 +121,18 @@ func play(ctx context.Context, s *session, l *steps.Loop, show func(*Result) err
 	result := &Result{Night: *night, IsRepeated: isRepeated, Loop: *summary}
 	result.Notes = append([]string{}, s.notes...)
 	result.Warnings = append([]string{}, s.ws.Warnings()...)
-	if dir := s.sorting().Dir; project.Exists(dir) && !s.isCheck {
-		result.Sorting = s.ws.Path(dir)
-		files.MentionSorting(result.Loop.Steps, s.photographsName(), result.Sorting)
-	}
+	result.Sorting = s.mentionSorting(result.Loop.Steps)
 	return errors.Join(show(result), playErr)
+}
+
+// mentionSorting adds the folder to-label to the step that asks for labels. It returns that folder, or "" if there is none.
+func (s *session) mentionSorting(advice []api.LoopStep) string {
+	if !project.Exists(s.sorting().Dir) || s.isCheck {
+		return ""
+	}
+	dir := s.ws.Path(s.sorting().Dir)
+	files.MentionSorting(advice, s.photographsName(), dir)
+	return dir
 }
 
 // explainFailure waits for the alert on a failed night, and returns the command's error.
@@ -150,7 +157,12 @@ func explainFailure(ctx context.Context, s *session, h *plan.History, failure *s
 func tidy(ctx context.Context, s *session, h *plan.History) {
 	const collectEvery = 7 // nights
 
-	err := s.results.Prune(h.Standing)
+	// No erasure would reach the embeddings of a removed encoder, or the copies in folders that only 0.7 has updated.
+	isCurrent := func(name string) bool {
+		isOld := strings.HasPrefix(name, "hone-random") || name == "chosen-images" || strings.HasPrefix(name, "tonight")
+		return !isOld && (name != filepath.Base(s.embeddings().Dir) || s.ws.Nightly.Encoder != "")
+	}
+	err := errors.Join(s.results.Prune(h.Standing), filetree.Prune(s.stateDir, isCurrent))
 	if s.ws.IsEmbedded() && h.Standing.Last().Number%collectEvery == 0 {
 		_, collectErr := s.ws.Client.Operate(ctx, api.Operate{Collect: &api.Collect{}})
 		err = errors.Join(err, collectErr)
@@ -158,25 +170,4 @@ func tidy(ctx context.Context, s *session, h *plan.History) {
 	if err != nil {
 		s.ws.Warnf("The files of old nights could not be deleted: %v.", err)
 	}
-}
-
-// Act takes a person's action on the model in production, and calls show. day names the night whose model
-// api.LoopPromote promotes.
-func Act(
-	ctx context.Context, options workspace.Options, action, day string, by api.Steer, show func(*api.LoopSummary) error,
-) error {
-	options.Listen = embedded.AnyFreePort
-	opening, err := readProject(ctx, options)
-	if err != nil {
-		return err
-	}
-
-	return open(ctx, opening, "" /* day */, func(ctx context.Context, s *session, l *steps.Loop) error {
-		actErr := l.Act(ctx, action, day, by)
-		summary, err := summarise(ctx, s.ws, l.History) // a failed deployment has an alert too
-		if err := errors.Join(actErr, err); err != nil {
-			return err
-		}
-		return show(summary)
-	})
 }

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"hone/api"
+	"hone/runner/night/files"
 	"hone/runner/night/steps"
 )
 
@@ -15,20 +16,20 @@ type production struct {
 }
 
 func (p *production) SaveClasses(model steps.Model) error {
-	return p.results.SaveClasses(model.Night.Day, model.Classes)
+	return p.results.SaveClasses(model.Night.Day, files.Classes{Trained: model.Classes})
 }
 
 // Model reads the model's file of classes. A model that 0.7 has trained has no such file. It gets the classes of that
 // release's last training or, in another copy of the project, those of tonight's model.
 func (p *production) Model(night *api.Night) (steps.Model, error) {
 	classes, err := p.results.Classes(night.Day)
-	if classes == nil {
-		classes = p.state.Classes
+	if classes.Trained == nil {
+		classes.Trained = p.state.Classes
 	}
-	if classes == nil && err == nil {
+	if classes.Trained == nil && err == nil {
 		classes, err = p.results.Classes(p.day)
 	}
-	return steps.Model{Night: night, Classes: classes}, err
+	return steps.Model{Night: night, Classes: classes.Trained}, err
 }
 
 func (p *production) Keep(night *api.Night) error { return p.results.Keep(night) }

@@ -46,6 +46,15 @@ func (s *session) sorting() *files.Sorting {
 	}
 }
 
+// images returns one of the loop's folders with copies of photographs.
+func (s *session) images(name string) files.Images {
+	return files.Images{Dir: filepath.Join(s.stateDir, name)}
+}
+
+func (s *session) embeddings() files.Embeddings {
+	return files.Embeddings{Dir: filepath.Join(s.stateDir, "embeddings"), Encoder: s.ws.Nightly.Encoder}
+}
+
 // isDetector reports whether the model finds objects.
 func (s *session) isDetector() bool {
 	return s.ws.Script.Format == "yolo" || s.ws.Script.Format == "coco"
@@ -113,6 +122,7 @@ func newWorld(s *session) steps.World {
 		Project:       local,
 		Camera:        &camera{s},
 		Generator:     &generator{session: s, space: spaceDigest(s.ws.Project)},
+		Photographs:   &copies{session: s},
 		Labels:        &labelQueue{s},
 		Trainer:       &training{session: s, fixed: &local.fixed},
 		Evaluator:     &evaluator{session: s, fixed: &local.fixed},
@@ -126,6 +136,8 @@ func newWorld(s *session) steps.World {
 func settingsOf(p *project.Project) plan.Settings {
 	return plan.Settings{
 		Ask:            p.Nightly.Ask,
+		Encoder:        p.Nightly.Encoder,
+		IsClassifier:   p.Script.Format == "imagefolder" && p.Nightly.Photographs != "" && p.Predict != "",
 		Keep:           p.Nightly.Keep,
 		ClassFactor:    p.ClassFactor(),
 		Space:          spaceDigest(p),

@@ -1,28 +1,32 @@
 package night
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 
+	"hone/loop/keytag"
 	"hone/api"
 	"hone/dataio/export"
 	"hone/dataio/labelled"
 	"hone/gate"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/rescue"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/loop/keytag"
 	"hone/runner/generation/request"
 	"hone/runner/night/files"
+	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 	"hone/runner/project"
 	"hone/runner/training/trainer"
 )
+
+// answersShare is the labels' share beside the samples, unless the project has the key labels.
+const answersShare = 0.5
 
 // training implements [steps.Trainer].
 type training struct {
@@ -37,7 +41,8 @@ func (t *training) IsSealed(ctx context.Context, night *api.Night) (bool, error)
 
 func (t *training) Train(ctx context.Context, order *steps.Training) error {
 	night := order.Night
-	answers, err := t.addLabels(ctx, order)
+	own := t.ws.Trainer.Labelled
+	answers, err := t.addLabels(order)
 	if err != nil {
 		return err
 	}
@@ -64,11 +69,17 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 	if t.fixed.examples != nil {
 		call.MeasuredSet = t.fixed.name
 	}
+	var guesses []export.Guess
+	call.Guess = func(data *export.Folder) (_ []export.Guess, err error) {
+		guesses, err = t.guess(ctx, order, data, own)
+		return guesses, err
+	}
 	call.BeforeSeal = func(data *export.Folder) (int64, error) {
 		model, err := t.describeModel(call, data)
 		if err != nil {
 			return 0, err
 		}
+		model.Guesses = len(guesses)
 		return order.OnTrained(model, data.Classes, t.ws.Trainer.Elapsed())
 	}
 	t.ws.Trainer.CheckData = func(ctx context.Context, line string, _ int, folder *export.Folder) error {
@@ -78,7 +89,7 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 	// A finished command is not repeated, unless the training or its data have changed.
 	job := t.ws.NewJob(t.name, arms.Hone, 0)
 	job.Server = t.ws.ServerURL
-	job.History = project.DigestOfValues(t.ws.Sources.TrainingInputs(), night.Round, further, answers)[:8]
+	job.History = project.DigestOfValues(t.ws.Sources.TrainingInputs(), night.Round, further, answers, t.ws.Nightly.Encoder)[:8]
 	run := func() error { return t.ws.Trainer.RunNight(ctx, job, call) }
 	if call.IsFinished(job) { // its files would seem to be the user's, because they are older than this attempt
 		return run()
@@ -112,15 +123,34 @@ func (t *training) withOutputs(dir string, run func() error) error {
 	return errors.Join(err, keepUsersFiles())
 }
 
-// addLabels adds the labelled photographs to those that the trainer mixes in, and returns their dataset.
-func (t *training) addLabels(ctx context.Context, order *steps.Training) (datasets []string, _ error) {
-	answers, err := writeAnswers(ctx, t.session, "chosen", order.Labels)
-	if err != nil || answers.set == nil {
+// addLabels adds the labelled photographs to those that the trainer mixes in, and returns their datasets.
+func (t *training) addLabels(order *steps.Training) (datasets []string, _ error) {
+	answers, err := readAnswers(t.session, order.Labels)
+	if err != nil || answers == nil {
 		return nil, err
 	}
-	t.ws.Trainer.Labelled = labelled.Join(t.ws.Trainer.Labelled, answers.set)
-	t.ws.Script.Labels = cmp.Or(t.ws.Script.Labels, new(keytag.Defaults[project.LabelsKey]()))
-	return []string{order.Answers}, nil
+	t.ws.Trainer.Labelled = labelled.Join(t.ws.Trainer.Labelled, answers)
+	if t.ws.Script.Labels == nil {
+		t.ws.Script.Labels = new(keytag.Defaults[project.LabelsKey]())
+		t.ws.Script.Labels.Share = answersShare
+	}
+	return order.Answers, nil
+}
+
+// guess returns the guesses for {data}. own has the examples under the key labels.
+func (t *training) guess(ctx context.Context, order *steps.Training, data *export.Folder, own *labelled.Set) ([]export.Guess, error) {
+	if order.OnBeliefs == nil {
+		return nil, nil
+	}
+	lessons := &teaching{session: t.session, data: data, own: own, answers: order.Labels, unlabelled: order.Unlabelled}
+	beliefs, err := lessons.believe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	guessed, err := order.OnBeliefs(beliefs)
+	return lists.Map(guessed, func(p *plan.Photograph) export.Guess {
+		return export.Guess{ID: p.Content, Path: p.Path, Class: p.Guess}
+	}), err
 }
 
 // findDatasets returns the versions of those datasets that the server has.

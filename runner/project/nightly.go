@@ -18,7 +18,8 @@ const FirstNightRounds = 2
 type NightlyKey struct {
 	Photographs string `json:"photographs" example:"/srv/camera" doc:"The camera's folder. It may have a folder for each day."`
 	Samples     uint64 `json:"samples" default:"200" doc:"The new samples of each night."`
-	Ask         int    `json:"ask" default:"5" doc:"The photographs that are chosen for labelling each night, besides two random ones. 0 asks for none."`
+	Ask         int    `json:"ask" default:"5" doc:"The labels that a night asks for, on average. 0 asks for none."`
+	Encoder     string `json:"encoder" example:"facebook/dinov2-small" doc:"A pretrained image encoder, by its Hugging Face name or its folder, with which a teacher guesses the classes of unlabelled photographs. It needs PyTorch."`
 	Model       string `json:"model" example:"best.pt" doc:"The file or folder in {results} that production needs."`
 	Keep        int    `json:"keep" default:"90" doc:"The number of nights whose samples are trained on."`
 	Approve     bool   `json:"approve" default:"false" doc:"Promotes a model only once a person has approved it."`
@@ -36,6 +37,9 @@ func (k *NightlyKey) UnmarshalYAML(text []byte) error {
 func (p *Project) NightlyExample() string {
 	if p.Script.Format == "jsonl" {
 		return "nightly: {samples: 200, model: MODEL_FILE}"
+	}
+	if p.Script.Format == "imagefolder" {
+		return "nightly: {photographs: CAMERA_FOLDER, samples: 200, ask: 5, encoder: facebook/dinov2-small, model: MODEL_FILE}"
 	}
 	return "nightly: {photographs: CAMERA_FOLDER, samples: 200, ask: 5, model: MODEL_FILE}"
 }
@@ -71,6 +75,9 @@ func (p *Project) CheckNightly() error {
 		return p.KeyErrorf("nightly: keep: write a number of nights from 1 to %d", maxKeptNights)
 	case k.Photographs != "" && p.Script.Format == "jsonl":
 		return p.KeyErrorf("nightly: photographs: the format jsonl has no images; remove this key")
+	case k.Encoder != "" && (p.Script.Format != "imagefolder" || k.Photographs == "" || p.Predict == ""):
+		return p.KeyErrorf("nightly: encoder: a teacher needs format: imagefolder, photographs and predict; " +
+			"add these keys, or remove this one")
 	}
 
 	for _, name := range []string{"model", "images", "results"} {

@@ -72,12 +72,11 @@ func newLoopRow(e api.LoopEntry) loopRow {
 	}
 
 	row.Model = n.Model.Name
-	for _, f := range lists.Filter(n.Figures, func(f api.ModelFigure) bool { return f.Model == n.Model.Name }) {
-		if f.Random {
-			row.Random = fmt.Sprintf("%s of %d", promotion.Format(f.Metric, f.Value), f.Examples)
-		} else {
-			row.Fixed = promotion.Format(f.Metric, f.Value)
-		}
+	if f := promotion.FixedFigure(n); f != nil {
+		row.Fixed = promotion.Format(f.Metric, f.Value)
+	}
+	if f := promotion.RecentFigure(n); f != nil {
+		row.Random = fmt.Sprintf("%s from %d answers", promotion.Format(f.Metric, f.Value), f.Examples)
 	}
 	return row
 }

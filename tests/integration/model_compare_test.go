@@ -259,19 +259,6 @@ func TestTheGateReadsClassesDetectionsMetricsAndTotals(t *testing.T) {
 	c.add(2, "segment", "test", 1, totals(.71, .1))
 	c.wants(cmdutil.ExitWorse, "by dice in label=nut")
 	c.expect("model compare totals@2 totals@1", cmdutil.ExitOK, "Totals allow no test")
-
-	// A loss in a total that is left out must not hide the doubt about another set.
-	c.line = "doubtful"
-	c.add(1, "segment", "test", 1, totals(.70, .6))
-	c.add(2, "segment", "test", 1, func(int) []string { return oneRow(`"example":"(whole set)","dice":0.7`) })
-	c.add(1, "segment", "few@1", 1, totals(.70, .6))
-	c.add(2, "segment", "few@1", 1, totals(.35, .3))
-	c.wants(cmdutil.ExitWorse)
-	gate, err := verdicts.Versions(c.ctx, c.client, [2]string{"doubtful@1", "doubtful@2"}, verdicts.Scope{WithoutTotalsOf: "few"})
-	noError(t, err)
-	if gate.Conclusion != verdicts.Undecided || gate.WhyUndecided == nil || len(gate.Sets) != 1 {
-		t.Errorf("without the totals of one set, the gate is %+v", gate)
-	}
 }
 
 // A later version of a space may have other bins, so the query finds the bin of each factor anew.

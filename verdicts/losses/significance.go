@@ -28,6 +28,9 @@ type change struct {
 	groups int
 }
 
+// P returns the one-sided p-value of a loss in one cell, without a correction for other cells.
+func (c *Cell) P() float64 { return c.significance().p }
+
 func (c *Cell) significance() significance {
 	sums := c.Sums()
 	if c.Kind == Counts {

@@ -15,7 +15,7 @@ func Curve(entries []api.LoopEntry) (curve []Point) {
 		e := &entries[i]
 		s.add(e)
 		if production := s.Production(); production != nil && e.Night != nil && IsDecided(e.Night) {
-			curve = append(curve, Point{e.Night, s.FixedFigure(production), randomFigure(e.Night, production.Model.Name)})
+			curve = append(curve, Point{e.Night, s.FixedFigure(production), RecentFigure(e.Night)})
 		}
 	}
 	return curve

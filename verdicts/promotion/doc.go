@@ -2,7 +2,7 @@
 // do. It is pure, so hone night, the alerts and the web UI agree.
 //
 // [Replay] reads the entries. [Standing.Decide] has the rule: a model is promoted unless it is significantly worse than
-// the model in production on any real set, or than the best earlier model on the fixed set.
+// the model in production on any real set, or than the best earlier model on the fixed set, or has lost a class.
 //
 // # Rules guarded here
 //

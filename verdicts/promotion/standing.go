@@ -11,8 +11,13 @@ import (
 	"hone/internal/lists"
 )
 
-// MinRandomLabels is the number of random labels from which they give a model's figure.
-const MinRandomLabels = 30
+// Production's figure needs MinAnswers answers for the photographs of the last FigureDays days. The newest of those
+// photographs may be MaxAnswerAge days old.
+const (
+	MinAnswers   = 20
+	FigureDays   = 21
+	MaxAnswerAge = 14
+)
 
 // Standing is the state of a loop after its entries.
 type Standing struct {
@@ -22,6 +27,8 @@ type Standing struct {
 	Promoted []*api.Night
 	// Promotions has the night of each promotion and rollback, in order.
 	Promotions []*api.Night
+	// Refused has the nights of the refused models since the last one that passed.
+	Refused []*api.Night
 	// Hold is the action that holds the model in production, or nil. A rollback does so too.
 	Hold *api.LoopEntry
 	// Deployed is the model in production once the command on_promotion has succeeded for it, and otherwise "".
@@ -31,14 +38,12 @@ type Standing struct {
 
 	// promotion is the entry that has put the model into production.
 	promotion *api.LoopEntry
-	// rivals are the promoted nights since a person last chose a model. To do so accepts that model's losses.
+	// rivals are the promoted nights since an action last chose a model. To do so accepts that model's losses.
 	rivals []*api.Night
-	// chosen has the nights whose models a person has put into production.
+	// chosen has the nights whose models an action has put into production.
 	chosen []*api.Night
 	// fixed has the newest figure of each model on the fixed set. A night may measure an earlier model again.
 	fixed map[string]*api.ModelFigure
-	// refusals counts the refused models since the last one that passed.
-	refusals int
 	// waiting is the newest decided night, if its model waits for a person.
 	waiting *api.Night
 }
@@ -73,9 +78,9 @@ func (s *Standing) add(e *api.LoopEntry) {
 		s.Hold = nil // a stored history may have promotions after a rollback that nobody has released
 		s.promote(e.Night, e)
 	case api.NightRefused:
-		s.refusals++
+		s.Refused = append(s.Refused, e.Night)
 	case api.NightWaiting:
-		s.refusals = 0
+		s.Refused = nil
 		s.waiting = e.Night
 	}
 }
@@ -119,7 +124,7 @@ func (s *Standing) promote(night *api.Night, by *api.LoopEntry) {
 	s.Promotions = append(s.Promotions, night)
 	s.rivals = append(s.rivals, night)
 	s.promotion = by
-	s.refusals = 0
+	s.Refused = nil
 	s.waiting = nil
 	s.FailedDeployment = nil
 }
@@ -146,6 +151,13 @@ func last(nights []*api.Night) *api.Night {
 	return nights[len(nights)-1]
 }
 
+// LastDecided returns the newest night that has decided on its model, or nil.
+func (s *Standing) LastDecided() *api.Night { return last(lists.Filter(s.Nights, IsDecided)) }
+
+// Unchosen returns the nights of the models that have been in production since an action last chose one, which is the
+// first. The last is in production.
+func (s *Standing) Unchosen() []*api.Night { return slices.Clip(s.rivals) }
+
 // LastChange returns the last night on which the photographs have changed, or nil.
 func (s *Standing) LastChange() *api.Night {
 	return last(lists.Filter(s.Nights, func(n *api.Night) bool { return n.Photographs != nil && n.Photographs.Changed }))
@@ -159,11 +171,10 @@ func FixedFigure(n *api.Night) *api.ModelFigure {
 // FixedFigure returns the newest result of a night's model on the fixed set, or nil.
 func (s *Standing) FixedFigure(n *api.Night) *api.ModelFigure { return s.fixed[n.Model.Name] }
 
-// randomFigure returns a model's result on a night's random labels, or nil unless there were enough.
-func randomFigure(n *api.Night, model string) *api.ModelFigure {
-	return lists.Find(n.Figures, func(f *api.ModelFigure) bool {
-		return f.Random && f.Model == model && f.Examples >= MinRandomLabels
-	})
+// RecentFigure returns production's figure on recent photographs as a night has measured it, or nil. The stored nights of
+// 0.7 have figures on any number of random labels, and for models outside production.
+func RecentFigure(n *api.Night) *api.ModelFigure {
+	return lists.Find(n.Figures, func(f *api.ModelFigure) bool { return f.Random && f.Examples >= MinAnswers })
 }
 
 // Best returns the promoted night with the best figure on the set of a new figure, or nil.
@@ -186,8 +197,9 @@ func (s *Standing) bestOf(nights []*api.Night, figure *api.ModelFigure) (best *a
 	return best
 }
 
-// Lasting returns the nights whose models are kept however old they are: those that a person has chosen, the one that
-// waits for a person, and for each edition of the fixed set the best of all, the best promoted one, and [Standing.Best].
+// Lasting returns the nights whose models are kept however old they are: those that an action has chosen, the one that
+// waits for a person, the last night's challengers, and for each edition of the fixed set the best of all, the best
+// promoted one, and [Standing.Best].
 func (s *Standing) Lasting() []*api.Night {
 	type edition struct{ evalSet, metric string }
 	editions := map[edition]*api.ModelFigure{}
@@ -197,6 +209,9 @@ func (s *Standing) Lasting() []*api.Night {
 
 	decided := lists.Filter(s.Nights, IsDecided)
 	lasting := append(slices.Clone(s.chosen), s.waiting)
+	if newest := last(decided); newest != nil {
+		lasting = append(lasting, lists.Map(newest.Challengers, func(c api.Challenger) *api.Night { return s.NightOf(c.Model) })...)
+	}
 	for _, figure := range editions {
 		lasting = append(lasting, s.bestOf(decided, figure), s.bestOf(s.Promotions, figure), s.Best(figure))
 	}
@@ -207,6 +222,8 @@ func (s *Standing) Lasting() []*api.Night {
 type Conditions struct {
 	// Doubt says why the night's figures and comparisons cannot promote its model, or is "".
 	Doubt string
+	// Vanished says which class the model no longer predicts on the recent photographs, or is "".
+	Vanished string
 	// Classes is the number of classes that the model was trained on, or 0.
 	Classes       int
 	NeedsApproval bool
@@ -215,10 +232,15 @@ type Conditions struct {
 // Decide sets the state and the reason of a night that has its figures and comparisons.
 func (s *Standing) Decide(n *api.Night, c Conditions) {
 	fixed := FixedFigure(n)
-	loss := lists.Find(n.Comparisons, func(c *api.NightComparison) bool { return len(c.Worse) > 0 })
+	loss := refusingLoss(n)
 	passed := "it is the first model"
 	if production := s.Production(); production != nil {
 		passed = "it is not significantly worse than " + production.Model.Name
+	}
+	isStale := func(c api.NightComparison) bool { return c.IsTolerated && c.Against == s.Production().Model.Name }
+	if c, found := lists.First(n.Comparisons, isStale); found {
+		passed = fmt.Sprintf("its loss on the fixed set is moderate (%s instead of %s), and that set no longer resembles the photographs",
+			Format("", c.New), Format("", c.Old))
 	}
 
 	n.State = api.NightWaiting
@@ -226,6 +248,9 @@ func (s *Standing) Decide(n *api.Night, c Conditions) {
 	case loss != nil:
 		n.State = api.NightRefused
 		n.Reason = s.describeLoss(loss, fixed)
+	case c.Vanished != "":
+		n.State = api.NightRefused
+		n.Reason = c.Vanished
 	case c.Doubt != "":
 		n.Reason = c.Doubt
 	case fixed == nil:
@@ -240,6 +265,11 @@ func (s *Standing) Decide(n *api.Night, c Conditions) {
 		n.State = api.NightPromoted
 		n.Reason = passed
 	}
+}
+
+// refusingLoss returns the first comparison that refuses a night's model, or nil.
+func refusingLoss(n *api.Night) *api.NightComparison {
+	return lists.Find(n.Comparisons, func(c *api.NightComparison) bool { return len(c.Worse) > 0 && !c.IsTolerated })
 }
 
 // mayBeGuessing reports whether a figure is that of a model that has learned nothing, such as a detector that finds

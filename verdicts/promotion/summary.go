@@ -8,7 +8,6 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
-	"hone/internal/lists"
 )
 
 // This file has what a person is told of a loop.
@@ -39,14 +38,22 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 			"The night of %s has failed in the loop %s: %s. Production keeps its model. The night's log is in hone-results/%s/logs.",
 			n.Day, name, n.Reason, name)
 	}
-	if s.refusals >= maxRefusals {
-		refused := last(lists.Filter(s.Nights, func(n *api.Night) bool { return n.State == api.NightRefused }))
+	if len(s.Refused) >= maxRefusals {
+		refused := last(s.Refused)
 		add("refusals", "hone model compare "+s.Production().Model.Name+" "+refused.Model.Name,
 			"The loop %s has refused %d models in a row, the last because %s. Repair the training, or accept the loss "+
-				"with hone model promote %s.", name, s.refusals, refused.Reason, refused.Day)
+				"with hone model promote %s.", name, len(s.Refused), refused.Reason, refused.Day)
 	}
 	if n := s.waiting; n != nil && s.Hold == nil {
 		add("waiting", "hone model promote "+n.Day+" --reason TEXT", "Model %s waits for a person: %s.", n.Model.Name, n.Reason)
+	}
+	if e := s.Hold; e != nil && e.IsAutomatic {
+		add("restored", "hone model release", "The loop %s has restored %s, because %s. It promotes no model until you "+
+			"have repaired the training, and release production.", name, e.Model, e.Reason)
+	}
+	if earlier, now := s.fall(); now != nil {
+		add("accuracy", "hone status", "In the loop %s, production has %s. Before that, it had %s.",
+			name, DescribeFigure(now), DescribeFigure(earlier))
 	}
 	if e := s.FailedDeployment; e != nil {
 		add("undelivered", "hone night", "Model %s is not deployed: %s. The next command tries again.", e.Model,
@@ -84,29 +91,15 @@ func (s *Standing) Summary(name string) api.LoopSummary {
 		return out
 	}
 	out.Production = production.Model
-	out.Figure = s.figure(production)
+	out.Figure = s.figure()
 	out.Why = s.describePromotion()
 	if out.Last.State == api.NightRefused && out.Last != production {
 		out.Why += fmt.Sprintf(" The model of %s was refused.", out.Last.Day)
 	}
 	out.Quality = s.describeQuality(out.Figure)
 	out.Training = describeTraining(production)
+	out.Teacher = describeTeacher(s.LastDecided().Teacher)
 	return out
-}
-
-// figure returns a model's newest figure on enough random labels since the photographs changed, or else that on the
-// fixed set.
-func (s *Standing) figure(of *api.Night) *api.ModelFigure {
-	change := s.LastChange()
-	for _, n := range slices.Backward(s.Nights) {
-		if found := randomFigure(n, of.Model.Name); found != nil {
-			return found
-		}
-		if n == change || n == of {
-			break
-		}
-	}
-	return s.FixedFigure(of)
 }
 
 func (s *Standing) describePromotion() string {
@@ -119,6 +112,9 @@ func (s *Standing) describePromotion() string {
 	if s.promotion.Action == api.LoopRollback {
 		verb = "restored"
 	}
+	if s.promotion.IsAutomatic {
+		return fmt.Sprintf("%s was %s because %s.", night.Model.Name, verb, s.promotion.Reason)
+	}
 	return fmt.Sprintf("%s was %s%s.", night.Model.Name, verb, describeAuthor(s.promotion))
 }
 
@@ -127,45 +123,14 @@ func describeAuthor(e *api.LoopEntry) string {
 	return humanize.Optional(" by %s", e.Author) + humanize.Optional(" on %s", day) + humanize.Optional(" (%s)", e.Reason)
 }
 
-// DescribeFigure returns a figure with its interval and its examples.
-func DescribeFigure(f *api.ModelFigure) string {
-	text := Format(f.Metric, f.Value) + " accuracy"
-	if f.Metric != "" {
-		text = f.Metric + " " + Format(f.Metric, f.Value)
-	}
-	if f.Interval != nil {
-		text += fmt.Sprintf(" (%s to %s)", Format(f.Metric, f.Interval[0]), Format(f.Metric, f.Interval[1]))
-	}
-
-	switch {
-	case f.Random:
-		text += " on " + humanize.Count(f.Examples, "random recent photograph")
-	case f.Examples > 0:
-		text += " on the " + humanize.Count(f.Examples, "example") + " of the fixed set"
-	default:
-		text += " on the fixed set"
-	}
-	if !f.Random && !f.Measured {
-		text += ", as the trainer reports"
-	}
-	return text
-}
-
-func (s *Standing) describeQuality(f *api.ModelFigure) string {
-	if f == nil {
-		return "It has no figure on a held-out set."
-	}
-	text := DescribeFigure(f) + "."
-	if change := s.LastChange(); change != nil && !f.Random {
-		text += fmt.Sprintf(" The photographs changed around %s, so that set may no longer resemble them.", change.Day)
-	}
-	return text
-}
-
 func describeTraining(n *api.Night) string {
 	m := n.Model
-	return fmt.Sprintf("%s and %s, from %s.", humanize.Count(m.Samples, "sample"), humanize.Count(m.Labels, "real label"),
+	text := fmt.Sprintf("%s and %s, from %s.", humanize.Count(m.Samples, "sample"), humanize.Count(m.Labels, "real label"),
 		humanize.List(humanize.Abbreviate(m.TrainedOn, maxNamedDatasets)))
+	if m.Guesses > 0 {
+		text += fmt.Sprintf(" It also had %s under guessed classes.", humanize.Count(m.Guesses, "unlabelled photograph"))
+	}
+	return text
 }
 
 func describeCost(n *api.Night) string {
@@ -187,7 +152,7 @@ func describeCost(n *api.Night) string {
 
 func (s *Standing) advice() []api.LoopStep {
 	steps := []api.LoopStep{}
-	if s.Hold != nil {
+	if s.Hold != nil && !s.Hold.IsAutomatic { // the loop's own rollback has an alert
 		verb := "held"
 		if s.Hold.Action == api.LoopRollback {
 			verb = "rolled back"
@@ -197,15 +162,32 @@ func (s *Standing) advice() []api.LoopStep {
 			Command: "hone model release",
 		})
 	}
-	if loss := s.lossDespiteGain(); loss != nil && s.refusals < maxRefusals { // from then on, the alert says so
+	if loss := s.lossDespiteGain(); loss != nil && len(s.Refused) < maxRefusals { // from then on, the alert says so
 		steps = append(steps, api.LoopStep{
 			Summary: fmt.Sprintf("The refused model has %s instead of %s overall, but %s. You may accept that loss.",
 				Format("", loss.New), Format("", loss.Old), loss.WorstSlice),
 			Command: "hone model promote " + s.Last().Day + " --reason TEXT",
 		})
 	}
+	steps = append(steps, s.challengerAdvice()...)
 	if n := s.Last(); s.LastChange() != nil && n.Photographs != nil && !n.Photographs.CanMeasure {
 		steps = append(steps, api.LoopStep{Summary: "To measure the models on today's photographs, add the key predict to hone.yaml."})
+	}
+	return steps
+}
+
+// challengerAdvice names a refused model that leads production, so that a person knows what the refusal may cost.
+func (s *Standing) challengerAdvice() (steps []api.LoopStep) {
+	if len(s.Refused) == 0 {
+		return nil
+	}
+	for _, c := range last(s.Refused).Challengers {
+		if night := s.NightOf(c.Model); slices.Contains(s.Refused, night) && c.Lead != nil && c.Lead.Value > 0 {
+			steps = append(steps, api.LoopStep{
+				Summary: fmt.Sprintf("The refused model of %s %s.", night.Day, DescribeLead(c.Lead)),
+				Command: "hone model promote " + night.Day + " --reason TEXT",
+			})
+		}
 	}
 	return steps
 }
@@ -216,7 +198,7 @@ func (s *Standing) lossDespiteGain() *api.NightComparison {
 	if n == nil || n.State != api.NightRefused || n == s.Production() {
 		return nil
 	}
-	loss := lists.Find(n.Comparisons, func(c *api.NightComparison) bool { return len(c.Worse) > 0 })
+	loss := refusingLoss(n)
 	if loss == nil || loss.Metric != "" || loss.New <= loss.Old || loss.WorstSlice == "" {
 		return nil
 	}

@@ -2,7 +2,8 @@
 //
 //   - camera.go: the new photographs in the camera's folder
 //   - images.go: copies of imported photographs, and of the answers to label requests
-//   - margin.go: the photographs of which a model is least sure
+//   - predictions.go: a model's class and margin for each photograph
+//   - embeddings.go: the teacher's embeddings, and the pretrained encoder that makes them
 //   - sorting.go: the folder in which people label by moving files
 //   - models.go: the promoted models, their classes, and the link to that in production
 //

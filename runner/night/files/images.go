@@ -1,10 +1,14 @@
 package files
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"image"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,108 +50,104 @@ func Rows(ctx context.Context, client *api.Client, dataset string) (rows []api.R
 	return rows, nil
 }
 
-// Image is a photograph's copy.
-type Image struct {
-	plan.Photograph `json:"-"`
-	// File is its name in the folder.
-	File string
-	// Answer is its label, if it is of a dataset of answers.
-	Answer api.Label
-}
-
 // Images is a folder with copies of photographs, and nothing else. Its index lies beside it.
 type Images struct{ Dir string }
 
+// indexEntry describes a copy.
+type indexEntry struct {
+	// File is its name in the folder. The other fields are those of [plan.Photograph].
+	File, Content string
+	Side          int
+	Answer        *api.Label
+}
+
 func (m Images) indexFile() string { return m.Dir + ".json" }
 
-// Update makes the folder hold some photographs, each once. It downloads only those that it lacks. A file's name has
-// the photograph's day, the infix and the digest, for the people who read it.
-func (m Images) Update(
-	ctx context.Context, client *api.Client, photographs []plan.Photograph, infix string,
-) ([]Image, error) {
-	known := map[string]Image{}
+// Update makes the folder hold exactly some photographs, and sets their Path, Content and Side. Those of a dataset of answers
+// also get their Answer. It downloads only those that it lacks. A file's name has the photograph's day and digest.
+func (m Images) Update(ctx context.Context, client *api.Client, photographs []*plan.Photograph) error {
+	known := map[string]indexEntry{}
 	_ = new(project.Project).ReadState(m.indexFile(), &known) // a damaged index costs only a download
 	if err := os.MkdirAll(m.Dir, 0o755); err != nil {
-		return nil, err
+		return err
 	}
 
-	images := map[string]Image{} // by the name of the file, without its extension
-	var missing []string
-	var digests []loop.Digest
-	for _, photograph := range photographs {
-		stem := fmt.Sprintf("%s_%s%.8x", photograph.Day, infix, photograph.Digest[:])
-		if _, isRepeated := images[stem]; isRepeated {
-			continue
+	stemOf := func(p *plan.Photograph) string { return fmt.Sprintf("%s_%.8x", p.Day, p.Digest[:]) }
+	index := map[string]indexEntry{}
+	var missing []*plan.Photograph
+	for _, p := range photographs {
+		entry, isKnown := known[stemOf(p)]
+		_, isRepeated := index[stemOf(p)]
+		if !isRepeated && (!isKnown || !project.Exists(filepath.Join(m.Dir, entry.File))) {
+			missing = append(missing, p)
 		}
-		image, isKnown := known[stem]
-		image.Photograph = photograph
-		images[stem] = image
-		if !isKnown || !project.Exists(filepath.Join(m.Dir, image.File)) {
-			missing = append(missing, stem)
-			digests = append(digests, photograph.Digest)
-		}
+		index[stemOf(p)] = entry
 	}
 
-	for wanted := range slices.Chunk(digests, api.MaxWanted) {
-		for sample, err := range client.Samples(ctx, wanted) {
+	for wanted := range slices.Chunk(missing, api.MaxWanted) {
+		digests := lists.Map(wanted, func(p *plan.Photograph) loop.Digest { return p.Digest })
+		for sample, err := range client.Samples(ctx, digests) {
 			if err != nil {
-				return nil, err
+				return err
 			}
-			stem := missing[0] // the samples arrive in the order of their digests
-			missing = missing[1:]
-			images[stem], err = m.write(stem, images[stem].Photograph, &sample)
+			p := wanted[0] // the samples arrive in the order of their digests
+			wanted = wanted[1:]
+			index[stemOf(p)], err = m.write(stemOf(p), &sample)
 			if err != nil {
-				return nil, err
+				return fmt.Errorf("copy the example %q: %w", p.Example, err)
 			}
 		}
 	}
 
-	all := lists.SortedValues(images)
-	return all, errors.Join(m.removeOthers(all), project.WriteState(m.indexFile(), images))
+	isWanted := map[string]bool{}
+	for _, p := range photographs {
+		entry := index[stemOf(p)]
+		isWanted[entry.File] = true
+		p.Path = filepath.Join(m.Dir, entry.File)
+		p.Content = entry.Content
+		p.Side = entry.Side
+		p.Answer = cmp.Or(entry.Answer, p.Answer)
+	}
+	err := filetree.Prune(m.Dir, func(name string) bool { return isWanted[name] })
+	return errors.Join(err, project.WriteState(m.indexFile(), index))
 }
 
-func (m Images) write(stem string, photograph plan.Photograph, sample *api.Sample) (Image, error) {
+func (m Images) write(stem string, sample *api.Sample) (entry indexEntry, _ error) {
 	picture, found := lists.First(sample.Members, func(m loop.Member) bool { return imagefile.HasExtension(m.Ext) })
 	if !found {
-		return Image{}, fmt.Errorf("the example %q has no image", photograph.Example)
+		return entry, errors.New("it has no image")
 	}
+	config, _, _ := image.DecodeConfig(bytes.NewReader(picture.Bytes)) // an unknown size stays 0
+	entry.File = stem + filepath.Ext("."+picture.Ext)
+	entry.Content = fmt.Sprintf("%x", sha256.Sum256(picture.Bytes))
+	entry.Side = max(config.Width, config.Height)
 
-	image := Image{Photograph: photograph, File: stem + filepath.Ext("."+picture.Ext)}
 	if stored := sample.Member("answer.json"); stored != nil {
-		if err := json.Unmarshal(stored, &image.Answer); err != nil {
-			return image, err
+		entry.Answer = new(api.Label)
+		if err := json.Unmarshal(stored, entry.Answer); err != nil {
+			return entry, err
 		}
-		if string(image.Answer.Annotation) == "null" {
-			image.Answer.Annotation = nil
+		if string(entry.Answer.Annotation) == "null" {
+			entry.Answer.Annotation = nil
 		}
-		image.Answer.None = image.Answer.Class == "" && image.Answer.Annotation == nil
-		image.Answer.Example = image.File
+		entry.Answer.None = entry.Answer.Class == "" && entry.Answer.Annotation == nil
+		entry.Answer.Example = entry.File
 	}
-	return image, renameio.WriteFile(filepath.Join(m.Dir, image.File), picture.Bytes, 0o644)
-}
-
-func (m Images) removeOthers(images []Image) (err error) {
-	isWanted := lists.Set(lists.Map(images, func(i Image) string { return i.File }))
-	for _, entry := range filetree.Entries(m.Dir) {
-		if !isWanted[entry.Name()] {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(m.Dir, entry.Name())))
-		}
-	}
-	return err
+	return entry, renameio.WriteFile(filepath.Join(m.Dir, entry.File), picture.Bytes, 0o644)
 }
 
 // Remove deletes the folder and its index.
 func (m Images) Remove() error { return errors.Join(os.RemoveAll(m.Dir), os.RemoveAll(m.indexFile())) }
 
-// Link replaces dir with a folder that has some of the images.
-func (m Images) Link(dir string, images []Image) error {
+// Link replaces dir with a folder that has the copies of some photographs.
+func Link(dir string, photographs []*plan.Photograph) error {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return err
 	}
-	for _, image := range images {
-		from := filepath.Join(m.Dir, image.File)
-		to := filepath.Join(dir, image.File)
-		if os.Link(from, to) == nil {
+	for _, p := range photographs {
+		from := p.Path
+		to := filepath.Join(dir, filepath.Base(from))
+		if os.Link(from, to) == nil || filetree.Exists(to) {
 			continue
 		}
 		if err := filetree.Copy(from, to); err != nil { // some file systems have no links

@@ -56,16 +56,25 @@ func (r Results) Promoted(n *api.Night) string {
 
 func (r Results) classesFile(day string) string { return filepath.Join(r.Dir, classesDir, day+".json") }
 
-// SaveClasses keeps the classes of a night's model, by the numbers that the model uses.
-func (r Results) SaveClasses(day string, classes map[int]string) error {
+// Classes are those of a night's model.
+type Classes struct {
+	// Trained has them by their numbers in {data}.
+	Trained map[int]string
+	// Predicted has them by the numbers that predict writes, as the fixed set's labels have shown. It is nil if predict
+	// writes their names, or if the model has not been tested.
+	Predicted map[int]string `json:",omitempty"`
+}
+
+// SaveClasses keeps the classes of a night's model.
+func (r Results) SaveClasses(day string, classes Classes) error {
 	if err := os.MkdirAll(filepath.Join(r.Dir, classesDir), 0o755); err != nil {
 		return err
 	}
 	return project.WriteState(r.classesFile(day), classes)
 }
 
-// Classes returns the classes of a night's model, or nil if they were not saved.
-func (r Results) Classes(day string) (classes map[int]string, err error) {
+// Classes returns the classes of a night's model, which are zero if they were not saved.
+func (r Results) Classes(day string) (classes Classes, err error) {
 	err = new(project.Project).ReadState(r.classesFile(day), &classes)
 	return classes, err
 }

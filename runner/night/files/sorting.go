@@ -37,7 +37,8 @@ func (s *Sorting) readCopies() (map[string]string, error) {
 	return copies, new(project.Project).ReadState(s.StateFile, &copies)
 }
 
-func digestOfFile(path string) (string, error) {
+// DigestOfFile returns the SHA-256 of a file.
+func DigestOfFile(path string) (string, error) {
 	content, err := os.ReadFile(path)
 	return fmt.Sprintf("%x", sha256.Sum256(content)), err
 }
@@ -55,7 +56,7 @@ func (s *Sorting) Offer(files map[string]string, classes []string) error {
 	}
 
 	for example, path := range files {
-		digest, readErr := digestOfFile(path)
+		digest, readErr := DigestOfFile(path)
 		err = errors.Join(err, readErr)
 		copies[digest] = example
 	}
@@ -151,7 +152,7 @@ func (s *Sorting) list() (map[string][]string, error) {
 		if !entry.Type().IsRegular() || strings.HasPrefix(entry.Name(), ".") {
 			continue
 		}
-		digest, err := digestOfFile(path)
+		digest, err := DigestOfFile(path)
 		if err != nil {
 			return nil, err
 		}

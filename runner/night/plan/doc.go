@@ -4,8 +4,13 @@
 //   - history.go: which night may be played, and what a repeated night keeps
 //   - photographs.go: which photographs are tonight's, and whether they have changed
 //   - samples.go: the campaign and the round of tonight's samples, and the datasets to train on
-//   - labels.go: how many labels are asked for, which come first, and which train or measure
-//   - gate.go: which models are measured and compared, and which losses count
+//   - log.go: the recent photographs, with the predictions that were made before anybody had labelled them
+//   - labels.go: the budget of labels, and the draw from two strata
+//   - answers.go: production's accuracy, and other classifiers' leads, from weighted answers
+//   - teacher.go: whether the model is trained on the teacher's guesses
+//   - gate.go: which models are compared on the fixed set, and which losses count
+//   - vanished.go: whether tonight's model has lost a class
+//   - challengers.go: the earlier models that the answers compare with production, and may put in its place
 //   - production.go: which model a person's action puts into production, and when it is deployed
 //
 // [hone/verdicts/promotion] replays the history, and has the final rule on a model. The server's alerts and pages share

@@ -16,11 +16,10 @@ import (
 )
 
 const (
-	// RandomSet is the evaluation set of the random labels. Its version is the night's number.
-	RandomSet = "random-labels"
-	// minForTotals is the number of random labels from which a total such as mAP counts. A total has no test, and varies
-	// too much on fewer.
-	minForTotals = auditLabels
+	// On a stale fixed set, a model may lose maxToleratedLoss of its accuracy overall. In a slice, it must keep over
+	// minKeptShare of the other model's accuracy.
+	maxToleratedLoss = 0.1
+	minKeptShare     = 0.2
 	// maxWorseSlices bounds the slices that the record names for a comparison.
 	maxWorseSlices = 5
 )
@@ -76,29 +75,46 @@ type Rival struct {
 	Scope verdicts.Scope
 }
 
-// Rivals returns the model in production, on all real sets, and the best earlier model, on the fixed set. randomCount
-// is the number of random labels on which the models were measured tonight.
-func (h *History) Rivals(tonight *api.Night, set *FixedSet, randomCount int64) (rivals []Rival) {
+// Rivals returns the model in production, on all real sets, and the best earlier model, on the fixed set unless that is
+// stale.
+func (h *History) Rivals(tonight *api.Night, set *FixedSet) (rivals []Rival) {
 	production := h.Standing.Production()
 	if production == nil {
 		return nil
 	}
 
-	// The random labels change from night to night, and a night cannot evaluate its model on a person's further sets.
+	// A night cannot evaluate its model on a person's further sets.
 	scope := verdicts.Scope{Space: h.Name}
 	scope.IsRequired = func(name string) bool { return name == humanize.Unversioned(set.Name) }
-	if randomCount < minForTotals {
-		scope.WithoutTotalsOf = RandomSet
-	}
 	rivals = append(rivals, Rival{production, scope})
 
-	if figure := promotion.FixedFigure(tonight); figure != nil {
+	if figure := promotion.FixedFigure(tonight); figure != nil && !h.isFixedSetStale(tonight) {
 		scope.EvalSet = figure.EvalSet
 		if best := h.Standing.Best(figure); best != nil && best != production {
 			rivals = append(rivals, Rival{best, scope})
 		}
 	}
 	return rivals
+}
+
+// isFixedSetStale reports whether the answers describe production better than the fixed set does. That needs a figure from
+// the answers. The photographs must also have changed since the set's edition began, or that figure must rule out
+// production's accuracy on the set.
+func (h *History) isFixedSetStale(tonight *api.Night) bool {
+	recent := promotion.RecentFigure(tonight)
+	fixed := promotion.FixedFigure(tonight)
+	if recent == nil || fixed == nil || fixed.Metric != "" || h.Standing.Production() == nil {
+		return false
+	}
+
+	first, _ := lists.First(h.Standing.Nights, func(n *api.Night) bool {
+		return promotion.IsDecided(n) && promotion.FixedFigure(n) != nil && promotion.FixedFigure(n).EvalSet == fixed.EvalSet
+	})
+	if change := h.lastChange(tonight); first != nil && change != nil && change.Day > first.Day {
+		return true
+	}
+	own := h.Standing.FixedFigure(h.Standing.Production())
+	return own != nil && own.EvalSet == fixed.EvalSet && (own.Value < recent.Interval[0] || own.Value > recent.Interval[1])
 }
 
 // Evidence is what a night knows of its model, besides the figures.
@@ -108,16 +124,26 @@ type Evidence struct {
 	IsTrainedOnFixed bool
 	// Gates has the comparison with each of the [History.Rivals]. A gate may have nothing but WhyUndecided.
 	Gates []*verdicts.Gate
-	// RandomCount is the number of random labels on which the models were measured.
-	RandomCount int64
+	// Predictions are the model's, for the Witnesses and for tonight's photographs.
+	Witnesses   Log
+	Predictions map[*Photograph]Prediction
 	// Classes is the number of classes that the model was trained on.
 	Classes int
 }
 
 // Decide sets the comparisons, the state and the reason of tonight's night.
 func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
-	for _, gate := range e.Gates {
-		tonight.Comparisons = append(tonight.Comparisons, lists.Map(gate.Sets, newComparison)...)
+	// A model that follows the photographs forgets a stale set. The best of many models was also lucky. The answers find the
+	// moderate losses that matter, so they must exist.
+	isStale := h.isFixedSetStale(tonight)
+	hasAnswers := promotion.RecentFigure(tonight) != nil
+	for i, gate := range e.Gates {
+		for _, set := range gate.Sets {
+			isFixed := humanize.Unversioned(set.EvalSet) == humanize.Unversioned(e.Fixed.Name)
+			comparison := newComparison(set)
+			comparison.IsTolerated = isFixed && (isStale || (i > 0 && hasAnswers)) && hasModerateLoss(&set)
+			tonight.Comparisons = append(tonight.Comparisons, comparison)
+		}
 	}
 
 	uncompared := humanize.Optional("it cannot be compared with the model in production: %s", e.whyUndecided())
@@ -125,24 +151,29 @@ func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
 	if e.IsTrainedOnFixed {
 		doubt = "its training data have examples of the fixed set: remove them from what the generator reads"
 	}
-	h.Standing.Decide(tonight, promotion.Conditions{Doubt: doubt, Classes: e.Classes, NeedsApproval: s.NeedsApproval})
+	h.Standing.Decide(tonight, promotion.Conditions{
+		Doubt:         doubt,
+		Vanished:      vanishedClass(e.Witnesses, e.Predictions),
+		Classes:       e.Classes,
+		NeedsApproval: s.NeedsApproval,
+	})
+}
+
+// hasModerateLoss reports whether a set has significant losses of accuracy, of which none is large.
+func hasModerateLoss(set *verdicts.GatedSet) bool {
+	hasCollapsed := func(slice api.ImpactSlice) bool {
+		return slices.Contains(set.Worse, slice.Name) && 1-slice.B <= minKeptShare*(1-slice.A)
+	}
+	return len(set.Worse) > 0 && set.Metric == "" && set.Everything.B-set.Everything.A <= maxToleratedLoss &&
+		!slices.ContainsFunc(set.Slices, hasCollapsed)
 }
 
 // whyUndecided says why the comparison with the model in production cannot promote tonight's model, or returns "".
 func (e *Evidence) whyUndecided() string {
-	if len(e.Gates) == 0 {
+	if len(e.Gates) == 0 || e.Gates[0].WhyUndecided == nil {
 		return ""
 	}
-	gate := e.Gates[0]
-	if gate.WhyUndecided != nil {
-		return strings.TrimSuffix(gate.WhyUndecided.Error(), ".")
-	}
-
-	isOfRandomLabels := func(set verdicts.GatedSet) bool { return humanize.Unversioned(set.EvalSet) == RandomSet }
-	if e.RandomCount < minForTotals && lists.Count(gate.Sets, isOfRandomLabels) == len(gate.Sets) {
-		return "the two share only a few random labels"
-	}
-	return ""
+	return strings.TrimSuffix(e.Gates[0].WhyUndecided.Error(), ".")
 }
 
 func newComparison(set verdicts.GatedSet) api.NightComparison {

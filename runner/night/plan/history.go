@@ -13,6 +13,9 @@ import (
 	"hone/verdicts/promotion"
 )
 
+// Author is the name under which a night changes its campaigns and production.
+const Author = "hone night"
+
 // History is a loop's record, as the server has it. It is immutable.
 type History struct {
 	// Name is that of the loop, its space and its model line.
@@ -105,5 +108,6 @@ func (h *History) Begin(day, edit string) *api.Night {
 	night.Edit = cmp.Or(night.Edit, edit)
 	night.Figures = nil
 	night.Comparisons = nil
+	night.Challengers = nil
 	return night
 }

@@ -1,135 +1,174 @@
 package plan
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/api"
-	"hone/api/queuename"
-	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/space"
 	"hone/verdicts/promotion"
 )
 
+// This file decides how many labels a night asks for, and for which photographs.
+
 const (
-	// Each night asks for nightlyRandomLabels, and a change of the photographs for auditLabels.
-	nightlyRandomLabels = 2
-	auditLabels         = 100
-	// The models are measured on the newest maxRandomLabels.
-	maxRandomLabels = 200
+	// A burst has the labels of burstNights nights, but at most maxBurst. It is due on that many nights at most.
+	burstNights = 4
+	maxBurst    = 30
+	// The stratum Doubtful has doubtfulPerLabel photographs for each that is drawn from it.
+	doubtfulPerLabel = 3
+	// One label in labelsPerOther is for the stratum Other.
+	labelsPerOther = 6
 )
 
-// Photograph is one of the camera's photographs, which may have a label.
-type Photograph struct {
-	// Digest is that of its sample, which includes the label. Example is the sample's name in its dataset.
-	Digest  loop.Digest
-	Example string
-	// Day is that of the night which has imported it.
-	Day string
-	// IsRandom is set if the server has drawn it for labelling. It then measures the models, and none trains on it.
-	IsRandom bool
-}
+// Stratum is a part of a day's photographs, within which each is equally likely to be drawn for labelling. It is zero for
+// a photograph that could not be drawn.
+type Stratum int
 
-// Labelled returns the photographs of the two datasets of answers: those that the nights have chosen, and those that
-// the server has drawn. An answer for a photograph that no night has imported counts as tonight's.
-func (h *History) Labelled(tonight *api.Night, chosen, drawn []api.Row) []Photograph {
-	days := map[string]string{} // by dataset version
-	for _, night := range lists.Filter(h.Standing.Nights, HasPhotographs) {
-		days[night.Photographs.Dataset] = night.Day
-	}
+// The strata.
+const (
+	Doubtful Stratum = 1 + iota
+	Other
+)
 
-	var all []Photograph
-	for i, row := range slices.Concat(chosen, drawn) {
-		source, _ := queuename.Parse(row.Example)
-		day, isKnown := days[humanize.Versioned(source.Dataset, source.Version)]
-		if !isKnown {
-			day = tonight.Day
-		}
-		all = append(all, Photograph{Digest: row.Digest, Example: row.Example, Day: day, IsRandom: i >= len(chosen)})
-	}
-	return all
-}
-
-// TrainingLabels returns the labelled photographs on which tonight's model is trained.
-func TrainingLabels(labelled []Photograph) []Photograph {
-	return lists.Filter(labelled, func(p Photograph) bool { return !p.IsRandom })
-}
-
-// MeasuringLabels returns the labelled photographs on which the models are measured tonight: the newest random ones
-// since the photographs last changed.
-func (h *History) MeasuringLabels(tonight *api.Night, labelled []Photograph) []Photograph {
+// LabelsToAsk returns the number of tonight's labels. Labels help most at the launch and after a change of the
+// photographs, so a night then borrows some. The following nights repay them by asking for half as many.
+func (h *History) LabelsToAsk(s *Settings, tonight *api.Night, log Log) int {
 	change := h.lastChange(tonight)
-	if change == tonight {
-		return nil
+	debt := 0
+	nightsSinceChange := 0
+	hasBorrowed := false
+	for _, night := range h.Standing.Nights {
+		if night.Day == tonight.Day || night.Photographs == nil {
+			continue
+		}
+		asked := night.Photographs.AskedLabels
+		if !promotion.IsDecided(night) { // it may have been killed before it could record its request
+			asked = max(asked, lists.Count(log.Of(night.Day), func(p *Photograph) bool { return p.IsAsked }))
+		}
+		budget := cmp.Or(night.Photographs.Budget, asked) // the stored nights of 0.7 have no budget
+		debt = max(0, debt+asked-budget)
+
+		if asked > 0 && (change == nil || night.Day >= change.Day) {
+			nightsSinceChange++
+			hasBorrowed = hasBorrowed || asked > budget
+		}
 	}
 
-	recent := lists.Filter(labelled, func(p Photograph) bool {
-		return p.IsRandom && (change == nil || p.Day >= change.Day)
-	})
-	lists.SortByDescending(recent, func(p Photograph) string { return p.Day })
-	return lists.Head(recent, maxRandomLabels)
+	count := s.Ask
+	if tonight.State != api.NightRefused { // only answers can show that a refusal is wrong
+		count -= min(debt, (s.Ask+1)/2)
+	}
+	if !hasBorrowed && nightsSinceChange < burstNights {
+		count = max(count, min(burstNights*s.Ask, maxBurst)-debt)
+	}
+	return count
 }
 
 // lastChange returns the last night on which the photographs have changed, which may be tonight, or nil.
 func (h *History) lastChange(tonight *api.Night) *api.Night {
-	if tonight.Photographs.Changed {
+	if tonight.Photographs != nil && tonight.Photographs.Changed {
 		return tonight
 	}
 	return h.Standing.LastChange()
 }
 
-// LabelsToAsk returns how many of tonight's available photographs the night chooses for labelling, and how many the
-// server draws at random.
-func (h *History) LabelsToAsk(s *Settings, tonight *api.Night, available int) (chosen, random int) {
-	if s.Ask == 0 || available == 0 {
-		return 0, 0
+// Unasked returns those of some photographs whose images have no answer and no open request, each image once.
+func (l Log) Unasked(some Log, labelled []*Photograph) Log {
+	isTaken := lists.Set(lists.Map(labelled, func(p *Photograph) string { return p.Content }))
+	for _, p := range l {
+		isTaken[p.Content] = isTaken[p.Content] || p.IsAsked
 	}
-	chosen = s.Ask
-
-	// Labels help most after a change, so the random ones leave some photographs to train on.
-	due := min(h.dueRandomLabels(s, tonight), available-chosen)
-	return chosen, min(max(nightlyRandomLabels, due), available)
+	return lists.Filter(some, func(p *Photograph) bool {
+		isNew := !isTaken[p.Content]
+		isTaken[p.Content] = true
+		return isNew
+	})
 }
 
-// dueRandomLabels returns how many of the auditLabels for the last change no earlier night has asked for. Without
-// predict, no random label measures a model, so none is due.
-func (h *History) dueRandomLabels(s *Settings, tonight *api.Night) int {
-	change := h.lastChange(tonight)
-	if change == nil || !s.HasPredict {
-		return 0
+// ByDoubt sorts photographs by a classifier's margins, the lowest first. Those that it takes for an urgent class come before
+// all others. It returns the number that have a margin or are urgent.
+func ByDoubt(photographs Log, predictionOf func(*Photograph) Prediction, urgent []string) (ranked int) {
+	isUrgent := func(p *Photograph) bool {
+		return slices.ContainsFunc(urgent, func(class string) bool { return isSameClass(class, predictionOf(p).Class) })
 	}
+	lists.SortBy(photographs, func(p *Photograph) float64 {
+		if margin := predictionOf(p).Margin; margin != nil {
+			return *margin
+		}
+		return math.Inf(1)
+	})
+	first := lists.Filter(photographs, isUrgent)
+	copy(photographs, append(first, slices.DeleteFunc(slices.Clone(photographs), isUrgent)...))
+	return lists.Count(photographs, func(p *Photograph) bool { return predictionOf(p).Margin != nil || isUrgent(p) })
+}
 
-	due := auditLabels
-	for _, night := range h.Standing.Nights {
-		if night.Day < change.Day || night.Day == tonight.Day || night.Photographs == nil {
+// Draw divides tonight's candidates into the strata, and draws count of them. The first ranked candidates are in the
+// order of their doubt.
+func Draw(tonight *api.Night, candidates Log, ranked, count int) Log {
+	count = min(count, len(candidates))
+	fromDoubtful := min(count-labelsForOther(tonight, count), ranked)
+	doubtful := min(doubtfulPerLabel*fromDoubtful, max(fromDoubtful, len(candidates)/doubtfulPerLabel), ranked)
+	doubtful = min(doubtful, len(candidates)-(count-fromDoubtful))
+
+	for i, p := range candidates {
+		p.Stratum = Other
+		if i < doubtful {
+			p.Stratum = Doubtful
+		}
+	}
+	fromOther := lists.Head(Shuffled(candidates[doubtful:], "draw"), count-fromDoubtful)
+	return slices.Concat(Shuffled(candidates[:doubtful], "draw")[:fromDoubtful], fromOther)
+}
+
+// labelsForOther returns how many of a night's labels are for the stratum Other. They narrow the figure's interval, but
+// teach a model less. With guesses, a model hardly misses a second doubtful label, and without them it does.
+func labelsForOther(tonight *api.Night, count int) int {
+	if count == 1 {
+		return tonight.Number % 2
+	}
+	fewest := 1
+	if tonight.Model.Guesses > 0 {
+		fewest = 2
+	}
+	return max(0, (count+labelsPerOther/2)/labelsPerOther, min(fewest, count-1))
+}
+
+// Shuffled returns photographs in a random order, which is the same for a repeated night. The orders for different
+// purposes are independent.
+func Shuffled(photographs Log, purpose string) Log {
+	photographs = slices.Clone(photographs)
+	keys := make(map[*Photograph]string, len(photographs))
+	for _, p := range photographs {
+		key := sha256.Sum256(append([]byte(purpose+p.Example), p.Digest[:]...))
+		keys[p] = string(key[:])
+	}
+	lists.SortBy(photographs, func(p *Photograph) string { return keys[p] })
+	return photographs
+}
+
+// Auditable returns the photographs from which an audit takes the first ones, in a random order. They are those of the
+// figure's days since the photographs last changed.
+func (h *History) Auditable(log Log, labelled []*Photograph) Log {
+	recent := log
+	if change := h.Standing.LastChange(); change != nil {
+		recent = log.Since(change.Day)
+	}
+	recent = lists.Filter(recent, func(p *Photograph) bool { return p.Stratum != 0 })
+	return Shuffled(log.Unasked(recent, labelled), "audit")
+}
+
+// LostClasses returns the classes in which alone tonight's refused model is worse. Without labels for them, one model that
+// was lucky in a class can keep all better ones out of production.
+func LostClasses(s *Settings, tonight *api.Night) (lost []string) {
+	for _, comparison := range tonight.Comparisons {
+		if comparison.IsTolerated {
 			continue
 		}
-		drawn := night.Photographs.RandomLabels
-		if drawn == 0 { // the records of 0.7 count only all labels together
-			drawn = max(0, night.Photographs.AskedLabels-s.Ask)
-		}
-		due -= drawn
-	}
-	return max(0, due)
-}
-
-// Chooser returns the night of the model whose uncertainty chooses the photographs to label. That is tonight's model,
-// unless it is refused.
-func (h *History) Chooser(tonight *api.Night) *api.Night {
-	if tonight.State == api.NightRefused {
-		return h.Standing.Production()
-	}
-	return tonight
-}
-
-// LostClasses returns the classes in which alone tonight's model is worse, by their names and by their numbers in the
-// chooser's classes. Without labels for them, one model that was lucky in a class can keep all better ones out of
-// production.
-func LostClasses(s *Settings, tonight *api.Night, classes map[int]string) (lost []string) {
-	for _, comparison := range tonight.Comparisons {
 		if slices.Contains(comparison.Worse, promotion.Everything) {
 			return nil
 		}
@@ -138,13 +177,6 @@ func LostClasses(s *Settings, tonight *api.Night, classes map[int]string) (lost 
 			if factor == space.CriterionLabel || factor == s.ClassFactor {
 				lost = append(lost, class)
 			}
-		}
-	}
-
-	isLost := lists.Set(lost)
-	for _, number := range lists.SortedKeys(classes) {
-		if isLost[classes[number]] {
-			lost = append(lost, strconv.Itoa(number))
 		}
 	}
 	return lost

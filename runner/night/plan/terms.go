@@ -2,8 +2,10 @@ package plan
 
 // Settings are the keys of the project that tonight's decisions depend on.
 type Settings struct {
-	// Ask is the number of photographs that a night chooses for labelling.
+	// Ask is the number of labels that a night asks for, on average.
 	Ask int
+	// Encoder is the key encoder.
+	Encoder string
 	// Keep is the number of nights whose samples are trained on.
 	Keep int
 	// ClassFactor is the factor whose levels are the classes, or "".
@@ -13,6 +15,8 @@ type Settings struct {
 
 	// HasPhotographs, HasPredict and HasOnPromotion are set if the project has those keys.
 	HasPhotographs, HasPredict, HasOnPromotion bool
+	// IsClassifier is set if the project has class folders, photographs and predict. Only then are predictions scored.
+	IsClassifier bool
 	// FitsCamera is set by the key camera. SpaceHasCamera is set if the project's space has a camera's factors already.
 	FitsCamera, SpaceHasCamera bool
 	NeedsApproval              bool

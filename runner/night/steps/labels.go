@@ -2,65 +2,158 @@ package steps
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/runner/night/plan"
 )
 
-// readLabels reads the answers to the earlier nights' requests.
-func (a *attempt) readLabels(ctx context.Context) error {
-	if err := a.world.Labels.Collect(ctx); err != nil {
-		return err
+// recent has the answers so far, and the log with those answers.
+type recent struct {
+	// datasets are the versions that have the labelled photographs.
+	datasets []string
+	labelled []*plan.Photograph
+	log      plan.Log
+}
+
+// readRecent reads the answers, and renews the log up to a night.
+func (l *Loop) readRecent(ctx context.Context, night *api.Night) (r recent, _ error) {
+	if err := l.World.Labels.Collect(ctx); err != nil {
+		return r, err
 	}
-	answers, err := a.world.Labels.Answers(ctx)
+	answers, err := l.World.Labels.Answers(ctx)
 	if err != nil {
-		return err
+		return r, err
 	}
-	a.labels = a.loop.History.Labelled(a.night, answers.Chosen, answers.Drawn)
-	a.answers = answers.Dataset
-	return nil
+	r.datasets = answers.Datasets
+	r.labelled = l.History.Labelled(night, answers.Rows)
+	if err := l.World.Photographs.FetchLabelled(ctx, r.labelled); err != nil {
+		return r, err
+	}
+
+	var current plan.Log
+	for _, logged := range l.History.LoggedNights(night) {
+		photographs, err := l.World.Photographs.List(ctx, logged)
+		if err != nil {
+			return r, err
+		}
+		current = append(current, photographs...)
+	}
+	stored, err := l.World.Photographs.ReadLog()
+	r.log = stored.Renewed(current, r.labelled, answers.Open)
+	return r, err
+}
+
+// readLabels reads the answers to the earlier nights' requests.
+func (a *attempt) readLabels(ctx context.Context) (err error) {
+	a.recent, err = a.loop.readRecent(ctx, a.night)
+	return err
 }
 
 // askForLabels adds tonight's request to the label queue, unless an earlier attempt has.
 func (a *attempt) askForLabels(ctx context.Context) error {
-	if !plan.HasPhotographs(a.night) {
-		return nil
+	tonight := a.log.Of(a.night.Day)
+	if !slices.ContainsFunc(tonight, func(p *plan.Photograph) bool { return p.Stratum != 0 }) {
+		if err := a.draw(ctx, tonight); err != nil {
+			return err
+		}
 	}
-	photographs, err := a.world.Labels.Photographs(ctx, a.night)
-	if err != nil {
+	drawn := lists.Filter(tonight, func(p *plan.Photograph) bool { return p.IsDrawn })
+	if err := a.applyChallengers(ctx, drawn); err != nil {
 		return err
-	}
-	chosen, random := a.loop.History.LabelsToAsk(a.settings, a.night, len(photographs))
-	if chosen+random == 0 {
-		return nil
 	}
 
-	question := &Question{Photographs: photographs, Chosen: chosen, Random: random}
-	question.Tonight, err = a.world.Production.Model(a.night)
+	// The strata and the predictions are stored before any answer can exist.
+	if err := a.world.Photographs.SaveLog(a.log); err != nil || len(drawn) == 0 {
+		return err
+	}
+	model, err := a.world.Production.Model(a.night)
 	if err != nil {
 		return err
 	}
-	question.Chooser, err = a.world.Production.Model(a.chooser())
-	if err != nil {
-		return err
-	}
-	question.Urgent = plan.LostClasses(a.settings, a.night, question.Chooser.Classes)
-
-	request, err := a.world.Labels.Ask(ctx, question)
-	if request.Total > 0 {
-		a.night.Photographs.AskedLabels = request.Total
-		a.night.Photographs.RandomLabels = lists.Count(request.Examples, func(e api.LabelledItem) bool { return e.Random })
-	}
+	drawn = plan.Shuffled(drawn, "request") // a person who answers only the first ones then favours no stratum
+	asked, err := a.world.Labels.Ask(ctx, "night-"+a.night.Day, drawn, model)
+	a.night.Photographs.AskedLabels = max(a.night.Photographs.AskedLabels, asked)
 	return err
 }
 
-// chooser returns the night of the model that chooses the photographs. Tonight's model stands in for one whose files
-// this copy of the project lacks.
-func (a *attempt) chooser() *api.Night {
-	chooser := a.loop.History.Chooser(a.night)
-	if chooser != a.night && a.world.Production.Keep(chooser) != nil {
-		return a.night
+// draw draws the photographs to label. It leaves out test images.
+func (a *attempt) draw(ctx context.Context, tonight plan.Log) error {
+	if a.loop.History.Standing.LastDecided() == nil { // the first model stands in for production
+		for _, p := range tonight {
+			p.Production = a.evidence.Predictions[p]
+		}
 	}
-	return chooser
+
+	candidates := a.log.Unasked(tonight, a.labelled)
+	count := a.loop.History.LabelsToAsk(a.settings, a.night, a.log)
+	for {
+		ranked := plan.ByDoubt(candidates, a.doubtOf, plan.LostClasses(a.settings, a.night))
+		drawn := plan.Draw(a.night, candidates, ranked, count)
+		usable, err := a.world.Photographs.WithoutTestImages(ctx, drawn)
+		if err != nil {
+			return err
+		}
+		if len(usable) == len(drawn) {
+			for _, p := range drawn {
+				p.IsDrawn = true
+			}
+			return nil
+		}
+
+		for _, p := range drawn {
+			if !slices.Contains(usable, p) {
+				p.Stratum = 0
+			}
+		}
+		candidates = slices.DeleteFunc(candidates, func(p *plan.Photograph) bool { return p.Stratum == 0 })
+	}
+}
+
+// doubtOf returns the prediction by whose margin a photograph is doubtful. A model that has trained on a guess is sure of it,
+// and a refused model may be wrong anywhere, so neither chooses.
+func (a *attempt) doubtOf(p *plan.Photograph) plan.Prediction {
+	switch {
+	case a.night.Model.Guesses > 0:
+		return p.Teacher
+	case a.night.State == api.NightRefused:
+		return p.Production
+	}
+	return a.evidence.Predictions[p]
+}
+
+// Audit asks for the labels of up to count recent photographs, at random and outside the budget. It returns their number.
+func (l *Loop) Audit(ctx context.Context, count int) (asked int, _ error) {
+	last := l.History.Standing.LastDecided()
+	if last == nil {
+		return 0, loop.NotFound("", "the loop %s has finished no night on this server: run hone night", l.History.Name)
+	}
+	r, err := l.readRecent(ctx, l.History.Standing.Last())
+	if err != nil {
+		return 0, err
+	}
+	model, err := l.World.Production.Model(last)
+	if err != nil {
+		return 0, err
+	}
+
+	drawn := lists.Head(l.History.Auditable(r.log, r.labelled), count)
+	if len(drawn) == 0 {
+		return 0, loop.Conflict("", "the loop %s has no recent photograph left to label: wait for the next night", l.History.Name)
+	}
+	for _, night := range l.History.LoggedNights(l.History.Standing.Last()) {
+		own := drawn.Of(night.Day) // a request is for one night's photographs
+		if len(own) == 0 {
+			continue
+		}
+		added, err := l.World.Labels.Ask(ctx, fmt.Sprintf("audit-%s-%.4x", night.Day, own[0].Digest[:]), own, model)
+		asked += added
+		if err != nil {
+			return asked, err
+		}
+	}
+	return asked, nil
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/runner/night/plan"
 	"hone/verdicts"
@@ -38,18 +37,27 @@ func (a *attempt) isSealed(ctx context.Context) (bool, error) {
 	return a.world.Trainer.IsSealed(ctx, a.night)
 }
 
-// train trains tonight's model on the samples and the labels so far, and posts its results on the fixed set.
+// train trains tonight's model on the samples, the labels so far and the guesses, and posts its results on the fixed set.
 func (a *attempt) train(ctx context.Context) error {
 	if isSealed, err := a.isSealed(ctx); err != nil || isSealed {
 		return err
 	}
 
+	labels, err := a.world.Photographs.WithoutTestImages(ctx, a.labelled)
+	if err != nil {
+		return err
+	}
 	training := &Training{
 		Night:    a.night,
 		Datasets: a.terms.FurtherDatasets(),
-		Labels:   plan.TrainingLabels(a.labels),
-		Answers:  a.answers,
+		Labels:   labels,
+		Answers:  a.datasets,
 		Edition:  a.terms.TestVersion,
+	}
+	a.night.Teacher = nil
+	if a.settings.IsClassifier {
+		training.Unlabelled = a.log.ToTeach(a.night.Day, a.labelled)
+		training.OnBeliefs = func(b *plan.Beliefs) (plan.Log, error) { return a.guess(ctx, training.Unlabelled, b) }
 	}
 	training.OnTrained = func(trained *api.NightModel, classes map[int]string, took time.Duration) (int64, error) {
 		trained.Name = a.loop.History.ModelName(a.night.Day)
@@ -67,7 +75,7 @@ func (a *attempt) train(ctx context.Context) error {
 	return a.world.Trainer.Train(ctx, training)
 }
 
-// measure notes the models' figures on the fixed set and on the recent random labels.
+// measure notes the models' figures on the fixed set, and production's on the recent answers.
 func (a *attempt) measure(ctx context.Context) (err error) {
 	edition := a.world.Evaluator.Edition(ctx, a.terms.TestVersion)
 	a.evidence.IsTrainedOnFixed, err = a.world.Evaluator.IsTrainedOn(ctx, a.night, edition)
@@ -84,10 +92,10 @@ func (a *attempt) measure(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if !a.settings.HasPredict || a.night.Photographs == nil {
-		return nil
+	if a.settings.IsClassifier {
+		a.loop.History.MeasureProduction(a.night, a.log, a.labelled)
 	}
-	return a.measureOnRandomLabels(ctx)
+	return nil
 }
 
 // measureProduction measures the model in production on the fixed set. If predict fails on that model, its earlier
@@ -107,48 +115,11 @@ func (a *attempt) measureProduction(ctx context.Context, evalSet string) error {
 	return a.addFigure(ctx, production.Night, evalSet)
 }
 
-func (a *attempt) measureOnRandomLabels(ctx context.Context) (err error) {
-	labels := a.loop.History.MeasuringLabels(a.night, a.labels)
-
-	// The model in production is first, so that the alerts watch its results.
-	nights := []*api.Night{a.night}
-	if production := a.loop.History.Standing.Production(); production != nil && len(labels) > 0 {
-		if err := a.world.Production.Keep(production); err != nil {
-			a.world.Warnf("The model in production is not measured on the random labels: %v.", err)
-		} else {
-			nights = []*api.Night{production, a.night}
-		}
-	}
-	models := make([]Model, len(nights))
-	for i, night := range nights {
-		models[i], err = a.world.Production.Model(night)
-		if err != nil {
-			return err
-		}
-	}
-
-	evalSet := humanize.Versioned(plan.RandomSet, a.night.Number)
-	a.evidence.RandomCount, err = a.world.Evaluator.OnLabels(ctx, models, evalSet, labels)
-	if err != nil || a.evidence.RandomCount == 0 {
-		return err
-	}
-	for _, night := range nights {
-		if err := a.addFigure(ctx, night, evalSet); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // addFigure notes the figure of a night's model on a set, if it has one.
 func (a *attempt) addFigure(ctx context.Context, night *api.Night, evalSet string) error {
 	figures, err := a.world.Evaluator.Figures(ctx, night, evalSet)
 	for _, figure := range figures {
-		figure.Random = humanize.Unversioned(figure.EvalSet) == plan.RandomSet
-		figure.Measured = figure.Random || a.evidence.Fixed.IsMeasured
-		if figure.Random { // a total has no examples of its own
-			figure.Examples = a.evidence.RandomCount
-		}
+		figure.Measured = a.evidence.Fixed.IsMeasured
 		a.night.Figures = append(a.night.Figures, figure)
 	}
 	return err
@@ -157,7 +128,7 @@ func (a *attempt) addFigure(ctx context.Context, night *api.Night, evalSet strin
 // compare applies the gate to tonight's model and each of its rivals, and decides on the model.
 func (a *attempt) compare(ctx context.Context) error {
 	history := a.loop.History
-	for _, rival := range history.Rivals(a.night, a.evidence.Fixed, a.evidence.RandomCount) {
+	for _, rival := range history.Rivals(a.night, a.evidence.Fixed) {
 		gate, err := a.world.Evaluator.Compare(ctx, [2]string{rival.Night.Model.Name, a.night.Model.Name}, rival.Scope)
 		if _, isInvalid := invalid.As(err); isInvalid { // the rival's results were erased, or are of other data
 			gate = &verdicts.Gate{WhyUndecided: err}

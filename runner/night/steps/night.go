@@ -35,10 +35,9 @@ type attempt struct {
 	// since is the time up to which the night's Seconds have been counted.
 	since time.Time
 
-	// The steps gather these facts. answers is the dataset version of the chosen ones among the labels.
+	// The steps gather these facts.
+	recent
 	evidence             plan.Evidence
-	labels               []plan.Photograph
-	answers              string
 	isProductionMeasured bool
 }
 
@@ -67,9 +66,12 @@ func (l *Loop) Play(ctx context.Context, day string) error {
 		{"import the photographs", a.importPhotographs},
 		{"generate the samples", a.generate},
 		{"read the labels", a.readLabels},
+		{"apply production to the photographs", a.applyProduction},
+		{"compare production with its challengers", a.correctProduction},
 		{"train the model", a.train},
 		{"look for a change of the photographs", a.noticeChange},
 		{"measure the models", a.measure},
+		{"apply the model to the photographs", a.applyNewModel},
 		{"compare the models", a.compare},
 		{"ask for labels", a.askForLabels},
 		{"record the decision", a.recordDecision},

@@ -27,6 +27,7 @@ func (a *attempt) importPhotographs(ctx context.Context) error {
 		return err
 	}
 	a.night.Photographs = a.loop.History.PhotographsOf(a.night, &latest)
+	a.night.Photographs.Budget = a.settings.Ask
 	a.night.Photographs.CanMeasure = a.settings.HasPredict
 	return nil
 }

@@ -11,14 +11,15 @@ import (
 
 // World is all that a night reads and changes. Every call may be repeated.
 type World struct {
-	Server     Server
-	Project    Project
-	Camera     Camera
-	Generator  Generator
-	Labels     Labels
-	Trainer    Trainer
-	Evaluator  Evaluator
-	Production Production
+	Server      Server
+	Project     Project
+	Camera      Camera
+	Generator   Generator
+	Photographs Photographs
+	Labels      Labels
+	Trainer     Trainer
+	Evaluator   Evaluator
+	Production  Production
 
 	Now   func() time.Time
 	Warnf func(format string, args ...any)
@@ -89,22 +90,27 @@ type Model struct {
 	Classes map[int]string
 }
 
-// Answers are the labels so far.
-type Answers struct {
-	// Dataset is the version that has the rows Chosen.
-	Dataset       string
-	Chosen, Drawn []api.Row
+// Photographs has this project's copies of the imported photographs, and their log.
+type Photographs interface {
+	// List returns the distinct photographs that a night has imported, unless they were erased or have expired.
+	List(ctx context.Context, night *api.Night) (plan.Log, error)
+	// FetchLabelled and FetchRecent each make a folder hold exactly some photographs. They set the photographs' Path,
+	// Content and Side. FetchLabelled also sets their Answer.
+	FetchLabelled(ctx context.Context, photographs []*plan.Photograph) error
+	FetchRecent(ctx context.Context, photographs []*plan.Photograph) error
+	// WithoutTestImages returns those of some fetched photographs that are no copies of the evaluation data.
+	WithoutTestImages(ctx context.Context, photographs []*plan.Photograph) ([]*plan.Photograph, error)
+	ReadLog() (plan.Log, error)
+	SaveLog(log plan.Log) error
 }
 
-// Question is a night's request for labels.
-type Question struct {
-	Tonight     Model
-	Photographs []plan.Photograph
-	// Chosen and Random are the numbers of photographs of each kind.
-	Chosen, Random int
-	// The photographs of which Chooser is least sure are chosen. Those that it takes for an Urgent class come first.
-	Chooser Model
-	Urgent  []string
+// Answers are the labels so far.
+type Answers struct {
+	// Datasets are the versions that have the Rows.
+	Datasets []string
+	Rows     []api.Row
+	// Open has the examples that await an answer.
+	Open []string
 }
 
 // Labels is the queue in which people label photographs.
@@ -112,10 +118,9 @@ type Labels interface {
 	// Collect sends the server the labels that people have given by sorting files.
 	Collect(ctx context.Context) error
 	Answers(ctx context.Context) (Answers, error)
-	// Photographs returns the distinct photographs that a night has imported.
-	Photographs(ctx context.Context, night *api.Night) ([]plan.Photograph, error)
-	// Ask adds a request to the queue, unless an earlier attempt has. It returns a stored request even with an error.
-	Ask(ctx context.Context, q *Question) (api.LabelRequest, error)
+	// Ask adds a request for photographs of one night to the queue, unless it has one of that name. It offers a model's
+	// classes. It returns the size of a stored request even with an error.
+	Ask(ctx context.Context, name string, photographs plan.Log, model Model) (asked int, _ error)
 }
 
 // Training describes the training of a night's model.
@@ -123,9 +128,12 @@ type Training struct {
 	Night *api.Night
 	// Datasets has the samples besides those of the night's round.
 	Datasets []string
-	// Labels are from the dataset version Answers.
-	Labels  []plan.Photograph
-	Answers string
+	// Labels are from the dataset versions Answers.
+	Labels  []*plan.Photograph
+	Answers []string
+	// OnBeliefs, if set, takes the teacher's beliefs about Unlabelled, and returns the photographs to train on by their Guess.
+	Unlabelled plan.Log
+	OnBeliefs  func(*plan.Beliefs) (plan.Log, error)
 	// Edition numbers the evaluation data.
 	Edition int
 	// OnTrained names the model, and records it before it is sealed. It returns the number of results that it has posted.
@@ -146,8 +154,8 @@ type Evaluator interface {
 	Edition(ctx context.Context, number int) string
 	// OnFixedSet posts a model's results on an edition of the fixed set, and returns their number.
 	OnFixedSet(ctx context.Context, model Model, edition int) (examples int64, _ error)
-	// OnLabels posts the results of some models on labelled photographs, and returns the number of usable labels.
-	OnLabels(ctx context.Context, models []Model, evalSet string, labels []plan.Photograph) (examples int64, _ error)
+	// Predict applies a model to some fetched photographs.
+	Predict(ctx context.Context, model Model, photographs plan.Log) (map[*plan.Photograph]plan.Prediction, error)
 	// IsTrainedOn reports whether the training data of a night's model have examples of an evaluation set.
 	IsTrainedOn(ctx context.Context, night *api.Night, evalSet string) (bool, error)
 	// Figures returns the figure of a night's model on an evaluation set, if it has one.

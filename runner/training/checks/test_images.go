@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"sync"
 
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
@@ -43,27 +44,61 @@ func refusal(overlap string) error {
 	return fmt.Errorf("%w (%s): keep each in only one of the two", ErrTrainsOnTest, overlap)
 }
 
-// RefuseTestImages returns an error if any of some images is among the project's evaluation data: those under
-// validation and ground_truth, and those of the trainingPaths that have a name such as test. It warns of images
-// that may be copies.
+// TestImages finds copies of a project's evaluation data: those under validation and ground_truth, and those of the
+// training's paths whose names say so. It reads these data once, when they are first needed.
+type TestImages struct {
+	paths    func() []string
+	contents func() contents
+	// records has those images that are large enough for a search for near copies, and names has their paths.
+	records func() (_ *neighbours.Records, names []string)
+}
+
+// NewTestImages returns a project's test images, which are read under ctx.
+func NewTestImages(ctx context.Context, p *project.Project, trainingPaths []string) *TestImages {
+	t := &TestImages{}
+	t.paths = sync.OnceValue(func() (tests []string) {
+		for _, source := range append(p.Script.EvaluationData(), lists.Filter(trainingPaths, evaluationFolder.MatchString)...) {
+			tests = append(tests, EvaluationFiles(p, filepath.Clean(source))...)
+		}
+		return lists.SortedKeys(lists.Set(tests))
+	})
+	t.contents = sync.OnceValue(func() contents { return contentsOf(ctx, t.paths()) })
+	t.records = sync.OnceValues(func() (records *neighbours.Records, names []string) {
+		records = new(neighbours.Records)
+		tested := recordsOf(ctx, t.paths(), minTestSide)
+		for _, path := range lists.SortedKeys(tested) {
+			if records.Add(tested[path]) {
+				names = append(names, path)
+			}
+		}
+		return records, names
+	})
+	return t
+}
+
+// Has reports whether an image is a test image, or a copy of one that was resized or compressed again.
+func (t *TestImages) Has(ctx context.Context, image string) bool {
+	if digest, ok := fingerprintOfFile(image); ok && t.contents()[digest] != "" {
+		return true
+	}
+	copies, _ := t.findCopies(ctx, []string{image})
+	return len(copies) > 0
+}
+
+// RefuseTestImages returns an error if any of some images is among the project's [TestImages].
 func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, images []string, warn func(string)) error {
 	defer activity.Begin("Comparing the real examples with the evaluation data")()
 
-	var tests []string
-	for _, source := range append(p.Script.EvaluationData(), lists.Filter(trainingPaths, evaluationFolder.MatchString)...) {
-		tests = append(tests, EvaluationFiles(p, filepath.Clean(source))...)
-	}
-	tests = lists.SortedKeys(lists.Set(tests))
-
-	isTest := lists.Set(tests)
+	tests := NewTestImages(ctx, p, trainingPaths)
+	isTest := lists.Set(tests.paths())
 	if shared, found := lists.First(images, func(path string) bool { return isTest[path] }); found {
 		return fmt.Errorf("%w, such as %s: name a folder that has only the training split", ErrTrainsOnTest, shared)
 	}
-	if overlap := contentsOf(ctx, images).describeOverlap(contentsOf(ctx, tests)); overlap != "" {
+	if overlap := contentsOf(ctx, images).describeOverlap(tests.contents()); overlap != "" {
 		return refusal(overlap)
 	}
 
-	copies, suspects := findCopies(ctx, images, tests)
+	copies, suspects := tests.findCopies(ctx, images)
 	if len(copies) > 0 {
 		return refusal(fmt.Sprintf("%d of %d: %s", len(copies), len(images), humanize.List(humanize.Abbreviate(copies, 5))))
 	}
@@ -103,15 +138,8 @@ func EvaluationFiles(p *project.Project, source string) []string {
 }
 
 // findCopies describes the images that are nearly equal to one of the tests.
-func findCopies(ctx context.Context, images, tests []string) (copies, suspects []string) {
-	var records neighbours.Records
-	var names []string
-	tested := recordsOf(ctx, tests, minTestSide)
-	for _, path := range lists.SortedKeys(tested) {
-		if records.Add(tested[path]) {
-			names = append(names, path)
-		}
-	}
+func (t *TestImages) findCopies(ctx context.Context, images []string) (copies, suspects []string) {
+	records, names := t.records()
 	if records.Len() == 0 {
 		return nil, nil
 	}

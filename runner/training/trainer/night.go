@@ -30,6 +30,8 @@ type Night struct {
 	MeasuredSet string
 	// HoldsOut gives the trainer some of the samples to validate on, in place of the key validation.
 	HoldsOut bool
+	// Guess is [export.Folder].Guess.
+	Guess func(data *export.Folder) ([]export.Guess, error)
 	// CopiedSets returns the evaluation sets that have examples in {data}, once that has been checked.
 	CopiedSets func() []string
 	// BeforeSeal is called once the command has succeeded. It returns the number of examples that it has posted.
@@ -47,6 +49,7 @@ func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 	folder.Further = n.Further
 	folder.HoldsOut = n.HoldsOut
 	folder.IsLasting = true
+	folder.Guess = n.Guess
 
 	marker := n.marker(j)
 	command, err := t.ScriptCommand(j, n.Number, folder.Dir, n.Dir)

@@ -1,10 +1,7 @@
 package trainer
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"io"
 	"os"
 
 	"hone/api"
@@ -25,8 +22,6 @@ type Labelled struct {
 	IsImported bool
 	// Classes has the classes by the numbers that the models use.
 	Classes map[int]string
-	// DayOf, if set, returns the day on which an example was captured, or "".
-	DayOf func(example string) string
 	// Has reports whether a name in a table of results is that of one of the examples.
 	Has func(example string) bool
 	// Original, if set, returns the file of the ground truth that such a name stands for.
@@ -44,9 +39,8 @@ func (t *Runner) ProjectSet(ctx context.Context, set string, version int) *Label
 	}
 }
 
-// PostPredictions posts the result of [Runner.RunPredict] as a model's outcomes. It returns the number of distinct
-// examples and totals.
-func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *Labelled) (examples int64, _ error) {
+// PostPredictions posts the result of [Runner.RunPredict] as a model's outcomes. It returns what it has read.
+func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *Labelled) (*evalfile.Results, error) {
 	outputs := scriptResults{Runner: t, modelLine: "predictions"}
 	outputs.dataFolder = &export.Folder{Format: t.Script.Format, Classes: on.Classes, ClassFactor: t.ClassFactor()}
 	options := outputs.readOptions()
@@ -59,47 +53,17 @@ func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *La
 	defer os.Remove(options.Output)
 	results, err := evalfile.Read(ctx, path, options)
 	if err != nil {
-		return 0, t.KeyErrorf("predict: %w", err)
+		return nil, t.KeyErrorf("predict: %w", err)
 	}
 	defer results.NDJSON.Close()
 	t.explainReading(humanize.Unversioned(on.EvalSet), "the output of predict", results)
 
-	var rows io.Reader = results.NDJSON
-	if on.DayOf != nil {
-		rows, err = withDays(options.Output, on.DayOf)
-	}
-	if err != nil {
-		return 0, err
-	}
 	post := api.OutcomesOptions{Space: t.BaseCampaign.Space, Model: model, EvalSet: on.EvalSet}
 	if task := space.VerdictTask(&t.Space); task != nil {
 		post.Task = task.Name
 	}
-	if _, err := t.Client.PostOutcomes(ctx, post, rows); err != nil {
-		return 0, t.KeyErrorf("predict: the results of %s: %w", model, err)
+	if _, err := t.Client.PostOutcomes(ctx, post, results.NDJSON); err != nil {
+		return nil, t.KeyErrorf("predict: the results of %s: %w", model, err)
 	}
-	return results.Distinct, nil
-}
-
-// withDays returns the outcomes of a file, with the column captured_at.
-func withDays(path string, dayOf func(example string) string) (io.Reader, error) {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-
-	var dated bytes.Buffer
-	encoder := json.NewEncoder(&dated)
-	for row, err := range api.DecodeLines[map[string]any](bytes.NewReader(content)) {
-		if err != nil {
-			return nil, err
-		}
-		if example, _ := row["example"].(string); dayOf(example) != "" {
-			row["captured_at"] = dayOf(example)
-		}
-		if err := encoder.Encode(row); err != nil {
-			return nil, err
-		}
-	}
-	return bytes.NewReader(dated.Bytes()), nil
+	return results, nil
 }

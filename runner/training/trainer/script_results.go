@@ -334,9 +334,14 @@ func (s *scriptResults) readOptions() evalfile.Options {
 			Classes:     s.dataFolder.Classes,
 			ClassFactor: s.dataFolder.ClassFactor,
 			Sample:      s.dataFolder.Sample,
-			IsReal:      func(file string) bool { return s.dataFolder.IsReal(file) || s.dataFolder.IsFurther(file) }, // neither steers
+			IsReal:      s.isNoOwnSample,
 		},
 	}
+}
+
+// isNoOwnSample reports whether a file of {data} is not a sample of the campaign, so that its results steer nothing.
+func (s *scriptResults) isNoOwnSample(file string) bool {
+	return s.dataFolder.IsReal(file) || s.dataFolder.IsFurther(file) || s.dataFolder.IsGuess(file)
 }
 
 // send posts the rows of a file.

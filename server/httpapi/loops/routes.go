@@ -103,7 +103,8 @@ func (c *routes) change(ctx context.Context, in *changeRequest) (api.LoopRevisio
 		return api.LoopRevision{}, err
 	}
 
-	body, err := json.Marshal(api.LoopEntry{Night: entry.Night, Action: entry.Action, Model: entry.Model})
+	content := api.LoopEntry{Night: entry.Night, Action: entry.Action, Model: entry.Model, IsAutomatic: entry.IsAutomatic}
+	body, err := json.Marshal(content)
 	if err != nil {
 		return api.LoopRevision{}, err
 	}

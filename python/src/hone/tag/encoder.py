@@ -22,10 +22,14 @@ INSTALL_HINT = 'pip install torch transformers timm, or ".[tag]" in a clone of H
 
 
 class Encoder:
-    """A frozen image encoder. The first use downloads it, unless ``name`` is a folder."""
+    """A frozen image encoder. The first use downloads it, unless ``name`` is a folder.
 
-    def __init__(self, name: str = DEFAULT) -> None:
+    ``with_patches`` appends the mean of a vision transformer's other tokens to its class token.
+    """
+
+    def __init__(self, name: str = DEFAULT, side: int = INPUT_SIDE, *, with_patches: bool = False) -> None:
         self.name = name
+        self._with_patches = with_patches
         try:
             import torch
             import transformers
@@ -63,7 +67,7 @@ class Encoder:
         self._mean = np.array(preprocessing.get("image_mean") or preprocessing.get("mean") or [0.5] * 3)
         self._std = np.array(preprocessing.get("image_std") or preprocessing.get("std") or [0.5] * 3)
         self._native_size = _native_size(self._model.config, preprocessing)
-        self._prefer_side(INPUT_SIDE)
+        self._prefer_side(side)
 
     def _prefer_side(self, side: int) -> None:
         """Uses this input size if the model accepts it, or else its own, and checks that the output is repeatable."""
@@ -94,7 +98,10 @@ class Encoder:
             pooled = output.get("pooler_output") if self._pooled else None
             if pooled is None:
                 pooled = output.last_hidden_state[:, 0]  # the class token
-            vectors: Array = pooled.flatten(1).double().cpu().numpy()
+            parts = [pooled.flatten(1)]
+            if self._with_patches and output.last_hidden_state.ndim == 3:  # a convolutional network has pooled already
+                parts.append(output.last_hidden_state[:, 1:].mean(1))
+            vectors: Array = self._torch.cat(parts, 1).double().cpu().numpy()
             return vectors
 
 

@@ -1,4 +1,4 @@
-package datacmd
+package pythonpackage
 
 import (
 	"context"
@@ -15,15 +15,15 @@ import (
 	"hone/program/child"
 )
 
-// embeddedPython runs the Python package that is embedded in the binary.
-type embeddedPython struct {
-	interpreter string
+// Python is an interpreter, with an unpacked copy of the package.
+type Python struct {
+	Interpreter string
 	// dir is a temporary directory with the package's sources.
 	dir string
 }
 
-// openPython finds an interpreter and unpacks the package. feature names what needs it, for errors.
-func openPython(ctx context.Context, feature string) (*embeddedPython, error) {
+// Open finds an interpreter and unpacks the package. feature names what needs it, for errors.
+func Open(ctx context.Context, feature string) (*Python, error) {
 	interpreter, err := findPython(ctx, feature)
 	if err != nil {
 		return nil, err
@@ -33,28 +33,29 @@ func openPython(ctx context.Context, feature string) (*embeddedPython, error) {
 		return nil, err
 	}
 
-	p := &embeddedPython{interpreter: interpreter, dir: dir}
+	p := &Python{Interpreter: interpreter, dir: dir}
 	for _, source := range []fs.FS{root.Python, root.Tagger} {
 		packages, err := fs.Sub(source, "python/src")
 		if err == nil {
 			err = os.CopyFS(dir, packages)
 		}
 		if err != nil {
-			p.close()
+			p.Close()
 			return nil, fmt.Errorf("%s: %w", feature, err)
 		}
 	}
 	return p, nil
 }
 
-func (p *embeddedPython) close() { _ = os.RemoveAll(p.dir) }
+// Close deletes the copy.
+func (p *Python) Close() { _ = os.RemoveAll(p.dir) }
 
-// command returns a process that calls a module's function main. It is a part of the running command, so it gets that
+// Command returns a process that calls a module's function main. It is a part of the running command, so it gets that
 // command's servers and token.
-func (p *embeddedPython) command(ctx context.Context, servers, module string, arguments ...string) *exec.Cmd {
+func (p *Python) Command(ctx context.Context, servers, module string, arguments ...string) *exec.Cmd {
 	// Put the embedded sources first in sys.path: a starter project has a copy of the package without hone.tag.
 	bootstrap := "import sys; sys.path.insert(0, sys.argv.pop(1)); from " + module + " import main; main()"
-	program := child.Command(ctx, p.interpreter, append([]string{"-c", bootstrap, p.dir}, arguments...)...)
+	program := child.Command(ctx, p.Interpreter, append([]string{"-c", bootstrap, p.dir}, arguments...)...)
 
 	// Encoders that spin-wait for a CPU take twice as long on a shared machine.
 	program.Env = append([]string{"OMP_WAIT_POLICY=PASSIVE"}, child.Environment("HONE_TOKEN*")...)

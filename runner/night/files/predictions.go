@@ -6,6 +6,7 @@ import (
 	"encoding/csv"
 	"encoding/json"
 	"errors"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -14,65 +15,102 @@ import (
 
 	"hone/dataio/recordfile"
 	"hone/dataio/records"
+	"hone/dataio/summary"
 	"hone/internal/lists"
+	"hone/loop/statistics"
+	"hone/runner/night/plan"
 )
 
 // confidenceColumns name the score of a prediction, in order of preference.
 var confidenceColumns = []string{"margin", "confidence", "conf", "score", "probability", "prob"}
 
-// errNoScores says what a table of predictions needs.
-var errNoScores = errors.New("the predictions have no scores: add a column for each class's probability, or the " +
-	"column margin or confidence")
-
 // predictionColumns name the predicted class.
 var predictionColumns = []string{"prediction", "predicted", "pred", "class", "label", "category_id"}
 
-// Ranking orders photographs by a model's predictions.
-type Ranking struct {
-	Classes    []string
+// Predictions reads the table of the command predict, for photographs that have no label.
+type Predictions struct {
+	// Classes are the model's. Numbering has them by the numbers that the model writes, or is nil if that is unknown.
+	Classes   []string
+	Numbering map[int]string
+	// Rename is the project's key.
+	Rename     map[string]string
 	IsDetector bool
-	// Urgent has the names and the numbers of classes. The images that the model takes for one of them come first.
-	Urgent []string
 }
 
-// ByMargin returns the images that a table of predictions has scores for, those of which the model is least sure first.
-// For a detector, that is an image whose object has a score near one half.
-func (r *Ranking) ByMargin(table string, images []Image) ([]Image, error) {
+// Read returns the prediction for each photograph of the table, without its Model. A detector's has only a margin, which is
+// low if an object has a score near one half.
+func (r *Predictions) Read(table string, photographs plan.Log) (map[*plan.Photograph]plan.Prediction, error) {
 	rows, err := recordfile.Read(table)
 	if err != nil {
 		return nil, err
 	}
+	byStem := map[string]*plan.Photograph{}
+	for _, p := range photographs {
+		byStem[StemOf(p.Path)] = p
+	}
 
-	isImage := lists.Set(lists.Map(images, func(i Image) string { return StemOf(i.File) }))
-	margins := map[string]float64{}
-	isUrgent := map[string]bool{}
+	predictions := map[*plan.Photograph]plan.Prediction{}
 	for _, row := range rows {
-		file, isKnown := fileOf(row, func(name string) bool { return isImage[StemOf(name)] })
-		stem := StemOf(file)
-		margin, class, hasScore := readPrediction(row, r.Classes)
-		if !isKnown || !hasScore || math.IsNaN(margin) {
+		file, isKnown := fileOf(row, func(name string) bool { return byStem[StemOf(name)] != nil })
+		if !isKnown {
 			continue
 		}
+		p := byStem[StemOf(file)]
+		margin, class, hasScore := readPrediction(r.renamed(row), r.Classes)
 
-		isUrgent[stem] = isUrgent[stem] || slices.Contains(r.Urgent, class)
+		prediction := plan.Prediction{Class: class}
 		if r.IsDetector {
+			prediction.Class = ""
 			margin = math.Abs(2*margin - 1)
 		}
-		if earlier, exists := margins[stem]; !exists || margin < earlier {
-			margins[stem] = margin
+		if hasScore && statistics.Finite(margin) {
+			prediction.Margin = &margin
+		}
+		earlier, isRepeated := predictions[p]
+		if !isRepeated || (r.IsDetector && hasScore && (earlier.Margin == nil || margin < *earlier.Margin)) {
+			predictions[p] = prediction
 		}
 	}
-	if len(margins) == 0 && (len(rows) > 0 || !r.IsDetector) {
-		return nil, errNoScores
+
+	r.resolveClasses(predictions)
+	return predictions, nil
+}
+
+func (r *Predictions) renamed(row records.Record) records.Record {
+	renamed := maps.Clone(row)
+	for column, name := range r.Rename {
+		if value, exists := row[column]; exists {
+			delete(renamed, column)
+			renamed[name] = value
+		}
+	}
+	return renamed
+}
+
+// resolveClasses replaces each class's number or spelling by the model's name for it, and any other text by "".
+func (r *Predictions) resolveClasses(predictions map[*plan.Photograph]plan.Prediction) {
+	var reader summary.Reader
+	reader.Classes.Add(r.Classes...)
+	reader.Classes.Numberings = summary.FolderNumberings(r.Classes)
+	if r.Numbering != nil {
+		reader.Classes.Numberings = []summary.Numbering{{Classes: r.Numbering}}
+		reader.Classes.IsStated = true
 	}
 
-	scored := lists.Filter(images, func(i Image) bool {
-		_, isScored := margins[StemOf(i.File)]
-		return isScored
-	})
-	lists.SortBy(scored, func(i Image) float64 { return margins[StemOf(i.File)] })
-	urgent := lists.Filter(scored, func(i Image) bool { return isUrgent[StemOf(i.File)] })
-	return append(urgent, slices.DeleteFunc(scored, func(i Image) bool { return isUrgent[StemOf(i.File)] })...), nil
+	texts := map[string]bool{}
+	for _, prediction := range predictions {
+		texts[prediction.Class] = true
+	}
+	delete(texts, "")
+	classes := reader.ResolveClasses(lists.SortedKeys(texts), summary.Votes{}, new(summary.Remarks))
+
+	for p, prediction := range predictions {
+		prediction.Class = classes[prediction.Class]
+		if !reader.Classes.Has(prediction.Class) {
+			prediction.Class = ""
+		}
+		predictions[p] = prediction
+	}
 }
 
 // fileOf returns the first of a row's values that names an image.
@@ -109,17 +147,20 @@ func readPrediction(row records.Record, classes []string) (margin float64, class
 	var scores []float64
 	var scoredClasses []string
 	texts := map[string]string{}
+	for column := range row {
+		texts[strings.ToLower(column)] = row.Text(column)
+	}
+	stated := texts[predictionColumns[0]]
+
 	for _, column := range lists.SortedKeys(row) {
 		var list []float64
 		isList := json.Unmarshal(row[column], &list) == nil || json.Unmarshal([]byte(row.Text(column)), &list) == nil
 		if isList && len(list) > 1 && isScoreName(column) {
 			margin, top := topDifference(list)
-			return margin, strconv.Itoa(top), true
+			return margin, cmp.Or(stated, strconv.Itoa(top)), true
 		}
 
-		text := row.Text(column)
-		texts[strings.ToLower(column)] = text
-		score, err := strconv.ParseFloat(text, 64)
+		score, err := strconv.ParseFloat(row.Text(column), 64)
 		if name := classOfColumn(column, classes); name != "" && err == nil {
 			scores = append(scores, score)
 			scoredClasses = append(scoredClasses, name)
@@ -127,7 +168,7 @@ func readPrediction(row records.Record, classes []string) (margin float64, class
 	}
 	if len(scores) > 1 {
 		margin, top := topDifference(scores)
-		return margin, scoredClasses[top], true
+		return margin, cmp.Or(stated, scoredClasses[top]), true
 	}
 
 	class = cmp.Or(lists.Map(predictionColumns, func(column string) string { return texts[column] })...)

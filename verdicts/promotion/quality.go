@@ -1,0 +1,164 @@
+package promotion
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+)
+
+// This file says how good production and the teacher are.
+
+// largeLead is the teacher's lead from which the team's backbone, and not the number of labels, limits the model.
+const largeLead = 0.1
+
+// DaysBefore returns the date some days before another.
+func DaysBefore(day string, days int) string {
+	date, _ := time.Parse(time.DateOnly, day) // the command and the server have checked it
+	return date.AddDate(0, 0, -days).Format(time.DateOnly)
+}
+
+// datedFigures returns a night's figures on recent photographs: that of all recent days, and then that of the days since
+// the photographs changed. Either may be missing.
+func datedFigures(n *api.Night) []api.ModelFigure {
+	return lists.Filter(n.Figures, func(f api.ModelFigure) bool { return f.FirstDay != "" })
+}
+
+// figure returns production's figure on recent photographs, or else that of its model on the fixed set.
+func (s *Standing) figure() *api.ModelFigure {
+	if figures := datedFigures(s.LastDecided()); len(figures) > 0 {
+		return &figures[0]
+	}
+	return s.FixedFigure(s.Production())
+}
+
+// fall returns production's newest figure and one of the days before, if the newest is lower and their intervals do not
+// overlap.
+func (s *Standing) fall() (earlier, now *api.ModelFigure) {
+	if s.Production() == nil || len(datedFigures(s.LastDecided())) == 0 {
+		return nil, nil
+	}
+	figures := datedFigures(s.LastDecided())
+	now = &figures[len(figures)-1]
+
+	for _, n := range slices.Backward(s.Nights) {
+		figures = datedFigures(n)
+		if len(figures) == 0 || figures[0].LastDay >= now.FirstDay {
+			continue
+		}
+		if earlier = &figures[0]; earlier.Interval != nil && now.Interval != nil && now.Interval[1] < earlier.Interval[0] {
+			return earlier, now
+		}
+		break
+	}
+	return nil, nil
+}
+
+// DescribeFigure returns a figure with its interval and its examples.
+func DescribeFigure(f *api.ModelFigure) string {
+	text := Format(f.Metric, f.Value) + " accuracy"
+	if f.Metric != "" {
+		text = f.Metric + " " + Format(f.Metric, f.Value)
+	}
+	if f.Interval != nil {
+		text += fmt.Sprintf(" (%s to %s)", Format(f.Metric, f.Interval[0]), Format(f.Metric, f.Interval[1]))
+	}
+
+	switch {
+	case f.Random:
+		days := f.FirstDay
+		if f.LastDay != f.FirstDay {
+			days += " to " + f.LastDay
+		}
+		text += fmt.Sprintf(" on the photographs of %s, from %s", days, humanize.Count(f.Examples, "random answer"))
+	case f.Examples > 0:
+		text += " on the " + humanize.Count(f.Examples, "example") + " of the fixed set"
+	default:
+		text += " on the fixed set"
+	}
+	if !f.Random && !f.Measured {
+		text += ", as the trainer reports"
+	}
+	return text
+}
+
+func (s *Standing) describeQuality(f *api.ModelFigure) string {
+	if f == nil {
+		return "It has no figure on a held-out set."
+	}
+	text := DescribeFigure(f) + "."
+	change := s.LastChange()
+	if !f.Random {
+		if change != nil {
+			text += fmt.Sprintf(" The photographs changed around %s, so that set may no longer resemble them.", change.Day)
+		}
+		return text + humanize.Optional(" Recent photographs give no figure, because %s.", whyNoFigure(s.LastDecided()))
+	}
+
+	text += describeNone(f)
+	if figures := datedFigures(s.LastDecided()); len(figures) > 1 {
+		text += fmt.Sprintf(" Since the photographs changed: %s.%s", DescribeFigure(&figures[1]), describeNone(&figures[1]))
+	} else if change != nil && change.Day > f.FirstDay {
+		text += fmt.Sprintf(" The photographs changed around %s, and have too few answers since.", change.Day)
+	}
+	return text
+}
+
+func describeNone(f *api.ModelFigure) string {
+	if f.None == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" %s of them show none of the classes, and count as failures.", Format("", f.None))
+}
+
+// whyNoFigure returns "" for a night that could not have had a figure on recent photographs.
+func whyNoFigure(n *api.Night) string {
+	p := n.Photographs
+	switch {
+	case n.Teacher == nil || p == nil:
+		return ""
+	case p.LastAnswered == "":
+		return "none has an answer yet"
+	case p.LastAnswered < DaysBefore(n.Day, MaxAnswerAge):
+		return "the newest answer is for a photograph of " + p.LastAnswered
+	case p.Answers < MinAnswers:
+		return fmt.Sprintf("they have %d of the %d answers that it needs", p.Answers, MinAnswers)
+	}
+	return "only doubtful ones have answers"
+}
+
+// DescribeLead completes a sentence whose subject is a classifier.
+func DescribeLead(l *api.Lead) string {
+	verb := "leads"
+	if l.Value < 0 {
+		verb = "trails"
+	}
+	return fmt.Sprintf("%s production by %.1f ± %.1f points, on %s",
+		verb, 100*math.Abs(l.Value), 50*(l.Interval[1]-l.Interval[0]), humanize.Count(l.Answers, "new answer"))
+}
+
+func describeTeacher(t *api.NightTeacher) string {
+	switch {
+	case t == nil:
+		return ""
+	case t.Encoder == "":
+		return "There is none. To learn from the unlabelled photographs, add encoder: facebook/dinov2-small under nightly."
+	}
+
+	text := fmt.Sprintf("Its guesses (%s) are off, until it does better than production.", t.Encoder)
+	if t.IsOn {
+		text = fmt.Sprintf("Its guesses (%s) are on.", t.Encoder)
+	}
+	if t.Lead == nil {
+		return text
+	}
+	text += fmt.Sprintf(" It %s.", DescribeLead(t.Lead))
+	if t.Lead.Value >= largeLead && t.Lead.Interval[0] > 0 {
+		text += " Such a lead suggests that your model's backbone is the limit."
+	}
+	return text
+}
