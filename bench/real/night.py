@@ -119,7 +119,6 @@ def report_loop(runs: list[Rows]) -> None:
         covered = np.mean([row["interval"][0] <= row["truth"] <= row["interval"][1] for row in stated])
         width = np.mean([np.ptp(row["interval"]) for row in stated])
         print(f"the figure's interval: ± {50 * width:.1f}, covers {100 * covered:.0f} %")
-    print(f"CPU seconds of a night, with its training: {np.mean([row['seconds'] for row in nights]):.1f}")
 
 
 def report(runs: list[Rows], first: int) -> None:

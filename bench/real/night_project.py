@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import resource
 import shlex
 import subprocess
 import sys
@@ -23,7 +22,6 @@ from night_trainer import Head, digest_of
 from night_worlds import Photograph, World
 
 FIRST_DAY = date(2025, 1, 1)
-NIGHTLY_SAMPLES = 200
 
 
 def day_of(night: int) -> str:
@@ -58,12 +56,9 @@ class Project:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content)
 
-    def _create(self) -> None:
-        self._write(self.world.fixed, self._project / "test", in_classes=True)
-        self._write(self.world.pool, self.folder / "pool", in_classes=True)
-
+    def _write_settings(self, samples: int) -> None:
         trainer = shlex.join([sys.executable, night_trainer.__file__, self.backbone])
-        nightly = {"photographs": "../camera", "samples": NIGHTLY_SAMPLES, "ask": self.world.ask, "keep": self.world.keep}
+        nightly = {"photographs": "../camera", "samples": samples, "ask": self.world.ask}
         settings = {
             "generator": shlex.join([sys.executable, str(self.world.generator)]),
             "train": trainer + " train {data} {results}",
@@ -75,7 +70,7 @@ class Project:
         }
         space = self.world.space
         campaign = {"name": "bench", "space": space["name"], "generator": "images", "seed": self.seed}
-        campaign |= {"samples": NIGHTLY_SAMPLES, "unit_size": 256, "quota_by": space["factors"][0]["name"]}
+        campaign |= {"samples": samples, "unit_size": 256, "quota_by": space["factors"][0]["name"]}
         for name, document in {"space": space, "campaign": campaign, "hone": settings}.items():
             (self._project / f"{name}.yaml").write_text(yaml.safe_dump(document))
 
@@ -111,6 +106,7 @@ class Project:
 
     def _play_night(self, night: int) -> Any:
         self._write(self.world.days[night], self.folder / "camera" / day_of(night), in_classes=False)
+        self._write_settings(self.world.samples[min(1, night)])
         self._offer_embeddings(night)
         words = ("night", "--date", day_of(night), "--listen", "127.0.0.1:0")
         result = self._hone(*words, fault=self.faults.get(night, ""))
@@ -121,13 +117,12 @@ class Project:
 
     def play(self) -> Iterator[dict[str, Any]]:
         """Yields the figures of each night."""
-        self._create()
+        self._write(self.world.fixed, self._project / "test", in_classes=True)
+        self._write(self.world.pool, self.folder / "pool", in_classes=True)
         production = None
         served = {}  # whether production was right on each of a day's photographs
         for night, day in enumerate(self.world.days):
-            before = resource.getrusage(resource.RUSAGE_CHILDREN)
             result = self._play_night(night)
-            after = resource.getrusage(resource.RUSAGE_CHILDREN)
             self._answer(night)
             self.samples.append(self._trained_samples())
 
@@ -146,7 +141,6 @@ class Project:
                 "fault": self.faults.get(night),
                 "labels": record["photographs"].get("asked_labels", 0),
                 "guesses": record["model"].get("guesses", 0),
-                "seconds": after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime,
             }
             if "first_day" in figure:
                 days = [right for name, right in served.items() if figure["first_day"] <= name <= figure["last_day"]]

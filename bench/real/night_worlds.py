@@ -34,7 +34,7 @@ class World:
     tests: list[list[Photograph]]  # for each day
     fixed: list[Photograph]
     ask: int
-    keep: int
+    samples: tuple[int, int]  # of the first night, and of each later one
     unmeasured: int = 0  # the first nights, whose accuracy is not reported
     pool: list[Photograph] = field(default_factory=list)  # what night_generator.py draws from
 
@@ -79,7 +79,7 @@ def from_folder(folder: Path, seed: int, nights: int) -> World:
     tests[:nights] = [tests[0][1::2]] * nights
     space = {"name": "pictures", "factors": [{"name": "kind", "levels": sorted({label for _, label in pool})}]}
     generator = Path(__file__).with_name("night_generator.py")
-    return World(folder.name, ".jpg", space, generator, days, tests, fixed, ask=6, keep=4, pool=pool)
+    return World(folder.name, ".jpg", space, generator, days, tests, fixed, ask=6, samples=(800, 12), pool=pool)
 
 
 def from_deployment(deployment: Deployment, seed: int, nights: int) -> World:
@@ -100,4 +100,4 @@ def from_deployment(deployment: Deployment, seed: int, nights: int) -> World:
             days.append([pool[row] for row in rows[:200]])
 
     fixed = photographs(deployment.phases[0].test)[: 2 * FIXED_EXAMPLES : 2]
-    return World(deployment.name, ".png", space, deployment.generator, days, tests, fixed, 7, 90, unmeasured=nights)
+    return World(deployment.name, ".png", space, deployment.generator, days, tests, fixed, 7, (200, 200), unmeasured=nights)

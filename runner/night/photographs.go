@@ -33,16 +33,22 @@ type testResults struct {
 	IsTest map[string]bool
 }
 
-func (c *copies) List(ctx context.Context, night *api.Night) (distinct plan.Log, _ error) {
+func (c *copies) List(ctx context.Context, night *api.Night, known plan.Log) (distinct plan.Log, _ error) {
 	dataset, version, err := usage.ParseVersioned(night.Photographs.Dataset)
 	if err != nil {
 		return nil, err
 	}
-	rows, err := files.Rows(ctx, c.ws.Client, night.Photographs.Dataset)
-	if errors.Is(err, loop.ErrNotFound) || request.IsGone(err) {
+	info, err := c.ws.Client.Dataset(ctx, dataset, version)
+	switch {
+	case errors.Is(err, loop.ErrNotFound) || request.IsGone(err):
 		return nil, nil
+	case err != nil:
+		return nil, err
+	case info.Erased == nil && len(known) > 0: // only an erasure changes a version's rows
+		return known, nil
 	}
 
+	rows, err := files.Rows(ctx, c.ws.Client, night.Photographs.Dataset)
 	isSeen := map[loop.Digest]bool{}
 	for _, row := range rows {
 		if !isSeen[row.Digest] {

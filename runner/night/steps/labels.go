@@ -34,17 +34,20 @@ func (l *Loop) readRecent(ctx context.Context, night *api.Night) (r recent, _ er
 		return r, err
 	}
 
+	stored, err := l.World.Photographs.ReadLog()
+	if err != nil {
+		return r, err
+	}
 	var current plan.Log
 	for _, logged := range l.History.LoggedNights(night) {
-		photographs, err := l.World.Photographs.List(ctx, logged)
+		photographs, err := l.World.Photographs.List(ctx, logged, stored.Of(logged.Day))
 		if err != nil {
 			return r, err
 		}
 		current = append(current, photographs...)
 	}
-	stored, err := l.World.Photographs.ReadLog()
 	r.log = stored.Renewed(current, r.labelled, answers.Open)
-	return r, err
+	return r, nil
 }
 
 // readLabels reads the answers to the earlier nights' requests.

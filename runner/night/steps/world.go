@@ -92,8 +92,9 @@ type Model struct {
 
 // Photographs has this project's copies of the imported photographs, and their log.
 type Photographs interface {
-	// List returns the distinct photographs that a night has imported, unless they were erased or have expired.
-	List(ctx context.Context, night *api.Night) (plan.Log, error)
+	// List returns the distinct photographs that a night has imported, unless they were erased or have expired. known has
+	// those of an earlier call.
+	List(ctx context.Context, night *api.Night, known plan.Log) (plan.Log, error)
 	// FetchLabelled and FetchRecent each make a folder hold exactly some photographs. They set the photographs' Path,
 	// Content and Side. FetchLabelled also sets their Answer.
 	FetchLabelled(ctx context.Context, photographs []*plan.Photograph) error
