@@ -60,7 +60,8 @@ func (d *demo) playNights(ctx context.Context) (err error) {
 	}
 
 	n.story.result.Elapsed = d.elapsedSeconds()
-	fmt.Fprintf(n.story.out, "\nThe model in production, and every night: %s\n", n.story.result.URL)
+	fmt.Fprintf(n.story.out, "\nThe %d nights have asked for %d labels.\n", d.calendar.Nights, n.story.result.Labels)
+	fmt.Fprintf(n.story.out, "The model in production, and every night: %s\n", n.story.result.URL)
 	return d.printResult(n.story.result)
 }
 

@@ -19,6 +19,9 @@ type nightlyResult struct {
 	// Accuracy is that of the model in production on the last day, and ControlAccuracy that of the model of the launch.
 	Accuracy        float64 `json:"accuracy"`
 	ControlAccuracy float64 `json:"control_accuracy"`
+	// Labels counts those of all nights, and Guesses those of the last night.
+	Labels  int `json:"labels"`
+	Guesses int `json:"guesses"`
 	// Refused has the nights whose models were refused.
 	Refused []int `json:"refused_nights"`
 	// Alerts are those that the attention list has had, as they first appeared.
@@ -33,8 +36,10 @@ type story struct {
 	client   *api.Client
 	calendar *calendar
 	// open are the alerts of the previous night.
-	open   []api.Attention
-	result nightlyResult
+	open []api.Attention
+	// hasGuesses is set if the previous night has trained on guesses.
+	hasGuesses bool
+	result     nightlyResult
 }
 
 // intro says what the demo does.
@@ -65,14 +70,37 @@ func (s *story) afterNight(ctx context.Context, night *api.Night) error {
 	if err := s.printAlerts(ctx, night.Number); err != nil {
 		return fmt.Errorf("read the alerts: %w", err)
 	}
-	if night.Photographs.Changed {
-		s.print(night.Number, fmt.Sprintf("The photographs have changed, so Hone asks for %d labels.", night.Photographs.AskedLabels))
-	}
+	s.printLabels(night)
 	if night.State == api.NightRefused {
 		s.print(night.Number, fmt.Sprintf("The new model is refused, because %s.", night.Reason))
 		s.result.Refused = append(s.result.Refused, night.Number)
 	}
 	return nil
+}
+
+// printLabels tells of the bursts of labels, and of the nights on which the teacher's guesses begin or end.
+func (s *story) printLabels(night *api.Night) {
+	p := night.Photographs
+	s.result.Labels += p.AskedLabels
+	s.result.Guesses = night.Model.Guesses
+	if p.AskedLabels > p.Budget {
+		cause := "The photographs have changed"
+		if night.Number == 1 {
+			cause = "The loop is new"
+		}
+		s.print(night.Number, fmt.Sprintf("%s, so Hone asks for %d labels at once. It then asks for fewer, to keep to %d a night.",
+			cause, p.AskedLabels, p.Budget))
+	}
+
+	hasGuesses := night.Model.Guesses > 0
+	if hasGuesses && !s.hasGuesses {
+		s.print(night.Number, fmt.Sprintf("The teacher has passed its guard, so the model trains on its guesses for %d unlabelled "+
+			"photographs, beside %d labels.", night.Model.Guesses, night.Model.Labels))
+	}
+	if !hasGuesses && s.hasGuesses {
+		s.print(night.Number, "The teacher is no help at present, so its guesses are off.")
+	}
+	s.hasGuesses = hasGuesses
 }
 
 func (s *story) printAlerts(ctx context.Context, night int) error {

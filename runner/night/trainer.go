@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hone/loop/keytag"
 	"hone/api"
 	"hone/dataio/export"
 	"hone/dataio/labelled"
@@ -17,6 +16,7 @@ import (
 	"hone/internal/rescue"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/keytag"
 	"hone/runner/generation/request"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"

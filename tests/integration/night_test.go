@@ -19,7 +19,6 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/internal/lists"
 	"hone/runner/night"
 	"hone/tests/long"
 )
@@ -157,13 +156,13 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 
 	second := p.play(2, "ruined", api.NightRefused, "first")
 	requireOutput(t, second.Night.Reason+second.Loop.Why, "on the fixed set", "has 0.0% instead of 100.0%", "2025-03-02 was refused")
-	random := first.Photographs.AskedLabels - second.Night.Model.Labels
-	if m := second.Night.Model; m.Samples != 20 || random != 2 || second.Night.Generated != 10 {
+	if m := second.Night.Model; m.Samples != 20 || m.Labels != 12 || first.Photographs.AskedLabels != 12 || second.Night.Generated != 10 {
 		t.Errorf("the second model had %+v, after %d labels and %d new samples", m, first.Photographs.AskedLabels, second.Night.Generated)
 	}
-	if text := fmt.Sprint(second.Night.Comparisons, second.Loop.Steps); !strings.Contains(text, "random-labels") || strings.Contains(text, "failed") {
-		t.Errorf("the random labels were not compared, or the alert lasts: %s", text)
+	if text := fmt.Sprint(second.Loop.Steps); strings.Contains(text, "failed") {
+		t.Errorf("the alert lasts: %s", text)
 	}
+	requireOutput(t, second.Loop.Quality, "they have 12 of the 20 answers")
 
 	// A night writes only its own samples, and a finished night does nothing again.
 	p.play(3, "third", api.NightPromoted, "third")
@@ -246,19 +245,20 @@ func TestANightAsksForAllItsLabelsAndForNoImageTwice(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "photographs: camera, ask: 3")
-	p.photograph("camera/"+dayOfNight(1), 15, false)
+	p.photograph("camera/"+dayOfNight(1), 14, false)
 
-	for number := 1; number <= 3; number++ { // the camera repeats its images
+	for i, want := range []int{12, 1, 1} { // the camera repeats its images
+		number := i + 1
 		night := p.play(number, "sound", api.NightPromoted, "sound").Night
 		p.sortPhotographs()
 		camera := filepath.Join(p.dir, "camera")
 		noError(t, os.CopyFS(filepath.Join(camera, dayOfNight(number+1)), os.DirFS(filepath.Join(camera, dayOfNight(1)))))
-		if night.Photographs.AskedLabels != 5 {
+		if night.Photographs.AskedLabels != want {
 			t.Errorf("night %d has asked for %d labels", number, night.Photographs.AskedLabels)
 		}
 	}
 
-	if labels := p.play(4, "sound", api.NightPromoted, "sound").Night.Model.Labels; labels != 9 {
+	if labels := p.play(4, "sound", api.NightPromoted, "sound").Night.Model.Labels; labels != 14 {
 		t.Errorf("three nights have brought %d labels to train on", labels)
 	}
 }
@@ -266,7 +266,7 @@ func TestANightAsksForAllItsLabelsAndForNoImageTwice(t *testing.T) {
 func TestPredictMayWriteOnlyTheScoresOfTheClasses(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
-	p := newNightProject(t, "photographs: camera, ask: 3")
+	p := newNightProject(t, "photographs: camera")
 	writeProjectFile(t, p.dir, "train.py", nightTrainer+`if not is_training:
     rows = [f"{f},{0.9 - f.stat().st_size % 2 * 0.8},0.5\n" for f in data.glob("*")]
     (results / "outcomes.csv").write_text("file,a,b\n" + "".join(rows))
@@ -277,8 +277,8 @@ func TestPredictMayWriteOnlyTheScoresOfTheClasses(t *testing.T) {
 
 	figures := p.play(2, "sound", api.NightPromoted, "sound").Night.Figures
 
-	if !slices.ContainsFunc(figures, func(f api.ModelFigure) bool { return f.Random && f.Examples == 2 && f.Value == 1 }) {
-		t.Errorf("no figure has both random photographs right: %+v", figures)
+	if !slices.ContainsFunc(figures, func(f api.ModelFigure) bool { return f.Random && f.Examples == 20 && f.Value > 0.999 }) {
+		t.Errorf("no figure has all answers right: %+v", figures)
 	}
 }
 
@@ -464,7 +464,7 @@ func TestANightDoesNotPromoteAModelThatWasTrainedOnTheFixedSet(t *testing.T) {
 func TestEachModelsClassNumbersAreReadWithItsOwnClasses(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
-	p := newNightProject(t, "photographs: camera, ask: 3")
+	p := newNightProject(t, "photographs: camera")
 	writeProjectFile(t, p.dir, "train.py", nightTrainer+`if is_training:
     (results / "model").write_text(" ".join(sorted(folder.name for folder in data.glob("train/*"))))
 else:
@@ -477,14 +477,15 @@ else:
 
 	// The new class sorts first, so the other two get other numbers.
 	writeProjectFile(t, p.dir, "space.yaml", "{name: s, factors: [{name: kind, levels: [a, b, Axle]}]}")
-	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(2), "--output", "json")
+	p.photograph("camera/"+dayOfNight(2), 30, false)
+	p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(2))
+	p.sortPhotographs()
+	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(3))
 
-	var result night.Result
-	noError(t, json.Unmarshal([]byte(stdout), &result))
 	p.requireFile("hone-results/production/model", "Axle a b")
-	random := lists.Filter(result.Night.Figures, func(f api.ModelFigure) bool { return f.Random })
-	if len(random) != 2 || random[0].Value != 1 || random[1].Value != 1 {
-		t.Errorf("both models have every random label right, but the figures are %+v", random)
+	requireOutput(t, stdout, "from 22 random answers")
+	if !regexp.MustCompile(`quality +100\.0% accuracy`).MatchString(stdout) {
+		t.Errorf("the first model has every photograph of the second day right, but the night says:\n%s", stdout)
 	}
 }
 
@@ -522,9 +523,9 @@ elif Path("uploaded").exists():
 
 	p.sortPhotographs()
 	noError(t, os.Remove(filepath.Join(p.dir, "uploaded")))
-	model := p.play(2, "sound", api.NightPromoted, "23").Night.Model
+	model := p.play(2, "sound", api.NightPromoted, "32").Night.Model
 
-	if model.Samples != 20 || model.Labels != 3 {
+	if model.Samples != 20 || model.Labels != 12 {
 		t.Errorf("the model is recorded as %+v", model)
 	}
 }

@@ -92,6 +92,9 @@ func (s *Standing) addAction(e *api.LoopEntry) {
 		if night == nil {
 			return
 		}
+		if s.IsOnProbation() {
+			s.Hold = nil
+		}
 		if e.Action == api.LoopRollback && len(s.Promoted) > 0 {
 			s.Promoted = s.Promoted[:len(s.Promoted)-1]
 		}
@@ -128,6 +131,10 @@ func (s *Standing) promote(night *api.Night, by *api.LoopEntry) {
 	s.waiting = nil
 	s.FailedDeployment = nil
 }
+
+// IsOnProbation reports whether the loop's own rollback holds production. The fixed set has missed a fault, so only new answers
+// or a person can promote a model.
+func (s *Standing) IsOnProbation() bool { return s.Hold != nil && s.Hold.IsAutomatic }
 
 // IsDecided reports whether a night has decided on its model.
 func IsDecided(n *api.Night) bool { return n.State != api.NightRunning && n.State != api.NightFailed }
@@ -257,6 +264,9 @@ func (s *Standing) Decide(n *api.Night, c Conditions) {
 		n.Reason = "it has no figure on the fixed set"
 	case s.Production() == nil && mayBeGuessing(fixed, c.Classes):
 		n.Reason = passed + ", but is not significantly better than guessing"
+	case s.IsOnProbation():
+		n.State = api.NightRefused
+		n.Reason = "the models after " + s.Production().Model.Name + " were worse on new answers, and none has shown since that it is sound"
 	case s.Hold != nil:
 		n.Reason = passed + ", but production is held"
 	case c.NeedsApproval:

@@ -155,26 +155,28 @@ func TestAProblemLastsUntilItsRemedy(t *testing.T) {
 	step(h, "photographs")
 }
 
-func TestRandomLabelsGiveTheFigureUntilThePhotographsChange(t *testing.T) {
+func TestOnlyTheLastNightsDatedFigureDescribesProduction(t *testing.T) {
+	const fixed = "90.0% accuracy on the 100 examples of the fixed set."
+	dated := api.ModelFigure{Model: "m@1", Random: true, Value: .4, Examples: 30, FirstDay: "day-1", LastDay: "day-2"}
+	undated := api.ModelFigure{Model: "m@1", Random: true, Value: .4, Examples: 100} // as 0.7 has stored it
+
 	h := history{}.promoted(.9)
-	measure := func(examples int64, changed bool) string {
+	for _, c := range []struct {
+		figures []api.ModelFigure
+		changed bool
+		want    string
+	}{
+		{[]api.ModelFigure{undated}, false, fixed},
+		{[]api.ModelFigure{dated}, false, "40.0% accuracy on the photographs of day-1 to day-2, from 30 random answers."},
+		{[]api.ModelFigure{dated}, true, "from 30 random answers. The photographs changed around day-4, and have too few answers since."},
+		{nil, false, fixed + " The photographs changed around day-4, so that set may no longer resemble them."},
+	} {
 		h = h.night(api.NightRefused, 0)
 		n := h[len(h)-1].Night
-		n.Photographs = &api.NightPhotographs{Changed: changed}
-		n.Figures = append(n.Figures, api.ModelFigure{Model: "m@1", Random: true, Value: .4, Examples: examples})
-		return Replay(h).Summary("m").Quality
-	}
-	for _, c := range []struct {
-		examples int64
-		changed  bool
-		want     string
-	}{
-		{29, false, "90.0% accuracy on the 100 examples of the fixed set."},
-		{30, false, "40.0% accuracy on 30 random recent photographs."},
-		{0, true, "90.0% accuracy on the 100 examples of the fixed set. The photographs changed around day-4, so that set may no longer resemble them."},
-		{100, false, "40.0% accuracy on 100 random recent photographs."},
-	} {
-		if got := measure(c.examples, c.changed); got != c.want {
+		n.Photographs = &api.NightPhotographs{Changed: c.changed}
+		n.Figures = append(n.Figures, c.figures...)
+
+		if got := Replay(h).Summary("m").Quality; !strings.HasSuffix(got, c.want) {
 			t.Errorf("%q, want %q", got, c.want)
 		}
 	}

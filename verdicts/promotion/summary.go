@@ -38,7 +38,7 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 			"The night of %s has failed in the loop %s: %s. Production keeps its model. The night's log is in hone-results/%s/logs.",
 			n.Day, name, n.Reason, name)
 	}
-	if len(s.Refused) >= maxRefusals {
+	if len(s.Refused) >= maxRefusals && !s.IsOnProbation() {
 		refused := last(s.Refused)
 		add("refusals", "hone model compare "+s.Production().Model.Name+" "+refused.Model.Name,
 			"The loop %s has refused %d models in a row, the last because %s. Repair the training, or accept the loss "+
@@ -47,9 +47,9 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 	if n := s.waiting; n != nil && s.Hold == nil {
 		add("waiting", "hone model promote "+n.Day+" --reason TEXT", "Model %s waits for a person: %s.", n.Model.Name, n.Reason)
 	}
-	if e := s.Hold; e != nil && e.IsAutomatic {
-		add("restored", "hone model release", "The loop %s has restored %s, because %s. It promotes no model until you "+
-			"have repaired the training, and release production.", name, e.Model, e.Reason)
+	if s.IsOnProbation() {
+		add("restored", "hone model release", "The loop %s has restored %s, because %s. Check the training. No model is promoted "+
+			"until new answers show that one is sound, or you release production.", name, s.Hold.Model, s.Hold.Reason)
 	}
 	if earlier, now := s.fall(); now != nil {
 		add("accuracy", "hone status", "In the loop %s, production has %s. Before that, it had %s.",
@@ -152,7 +152,7 @@ func describeCost(n *api.Night) string {
 
 func (s *Standing) advice() []api.LoopStep {
 	steps := []api.LoopStep{}
-	if s.Hold != nil && !s.Hold.IsAutomatic { // the loop's own rollback has an alert
+	if s.Hold != nil && !s.IsOnProbation() { // the loop's own rollback has an alert
 		verb := "held"
 		if s.Hold.Action == api.LoopRollback {
 			verb = "rolled back"

@@ -15,8 +15,12 @@ import (
 // Production changes almost every night, and one night's answers prove little. So a challenger stays while it leads, and is
 // compared with whichever model was in production on each day.
 
-// A challenger is replaced once it does not lead on trialAnswers answers. A predecessor also is after recentDays.
-const trialAnswers = 12
+const (
+	// A challenger is replaced once it does not lead on trialAnswers answers, and after recentDays.
+	trialAnswers = 12
+	// After the loop's own rollback, a refused model only has to be no worse on probationAnswers answers.
+	probationAnswers = 24
+)
 
 // Role is a kind of challenger.
 type Role struct {
@@ -27,8 +31,8 @@ type Role struct {
 	alpha, minLead float64
 }
 
-// Roles has the predecessor and the refused model. A rollback holds production until a person acts, and is tested for every
-// night, so it needs stronger evidence.
+// Roles has the predecessor and the refused model. A predecessor is tested on every night, and so needs stronger
+// evidence.
 var Roles = []Role{
 	{func(p *Photograph) *Prediction { return &p.Predecessor }, api.LoopRollback, 0.005, 0.15},
 	{func(p *Photograph) *Prediction { return &p.Refused }, api.LoopPromote, 0.025, 0.05},
@@ -80,6 +84,9 @@ func (h *History) Challenger(role Role, tonight *api.Night, log Log) (*api.Night
 
 	t := h.trialOf(role, tonight.Day, log)
 	hasFailed := t.lead != nil && t.lead.Answers >= trialAnswers && t.lead.Value <= 0
+	if h.Standing.IsOnProbation() { // a tie is enough then
+		hasFailed = hasFailed && t.lead.Value < 0
+	}
 	switch {
 	case t.night != nil && !hasFailed && t.firstDay > promotion.DaysBefore(tonight.Day, recentDays):
 		return t.night, t.lead
@@ -92,18 +99,23 @@ func (h *History) Challenger(role Role, tonight *api.Night, log Log) (*api.Night
 // Correction returns the action that puts a challenger into production, if the answers show that it is better. It returns
 // nil while a person controls production.
 func (h *History) Correction(s *Settings, day string, log Log) (*api.LoopEntry, *api.Night) {
-	if h.Standing.Hold != nil || s.NeedsApproval {
+	if (h.Standing.Hold != nil && !h.Standing.IsOnProbation()) || s.NeedsApproval {
 		return nil, nil
 	}
 	for _, role := range Roles {
 		t := h.trialOf(role, day, log)
-		if t.night == nil || t.p > role.alpha || t.lead.Value < role.minLead {
+		if t.night == nil || t.lead == nil {
+			continue
+		}
+		isBetter := t.p <= role.alpha && t.lead.Value >= role.minLead
+		hasRecovered := h.Standing.IsOnProbation() && t.lead.Answers >= probationAnswers && t.lead.Value >= 0
+		if !isBetter && !hasRecovered {
 			continue
 		}
 		entry := &api.LoopEntry{Action: role.action, Model: t.night.Model.Name, IsAutomatic: true}
 		entry.Author = Author
-		entry.Reason = fmt.Sprintf("it was right on %.0f points more of the photographs since %s than production, by %d new answers",
-			100*t.lead.Value, t.firstDay, t.lead.Answers)
+		entry.Reason = fmt.Sprintf("it led production by %.0f points on %d new answers, for the photographs since %s",
+			100*t.lead.Value, t.lead.Answers, t.firstDay)
 		return entry, t.night
 	}
 	return nil, nil

@@ -13,6 +13,13 @@ import (
 type day struct {
 	date        string
 	photographs int
+	// strangers is the share of the photographs that show none of the classes.
+	strangers float64
+	// ask is the project's key. Nobody labels on a day that isUnanswered.
+	ask          int
+	isUnanswered bool
+	// teacherErrors is the teacher's rate of errors. It is 0 without an encoder.
+	teacherErrors float64
 	// alert is the ID of the server's open alert on the photographs, or "".
 	alert string
 	// classes are in the order of their numbers.
@@ -22,6 +29,11 @@ type day struct {
 	// errorRate is that of the night's model. A detector that lacksClass reports no total for one class.
 	errorRate  float64
 	lacksClass bool
+	// The night's model has further dailyErrors on the camera's photographs, and never finds lostClass in them.
+	dailyErrors float64
+	lostClass   string
+	// The models up to the day hardFor fail on three quarters of the day's photographs.
+	hardFor string
 	// isSkipped is set if the night's command does not run. action is a person's, before the night.
 	isSkipped bool
 	action    string
@@ -37,7 +49,8 @@ func ordinaryDays(count int) []day {
 	for i := range days {
 		days[i] = day{
 			date:        dateOf(i + 1),
-			photographs: 150,
+			photographs: 60,
+			ask:         5,
 			classes:     []string{"bolt", "nut", "washer"},
 			design:      "first",
 			tests:       "first",
@@ -78,7 +91,9 @@ func editTests(days []day) {
 func eventfulDays() []day {
 	days := ordinaryDays(10)
 	changePhotographs(days[2:])
-	days[2].photographs = 60 // too few for all labels that are due
+	for i := range days[1:] {
+		days[1+i].teacherErrors = 0.01
+	}
 	addClass(days[4:])
 	days[5].errorRate = 0.6
 	editGenerator(days[6:])
@@ -118,7 +133,9 @@ func randomYear(seed uint64) []day {
 		if happens(40) {
 			d.errorRate += random.Float64() / 2
 		}
-		d.photographs = []int{0, 4, 30, 150, 150}[random.IntN(5)]
+		d.photographs = []int{0, 4, 10, 30, 30}[random.IntN(5)]
+		d.isUnanswered = happens(100)
+		d.teacherErrors = []float64{0, 0.02, 0.7}[i/30%3]
 		d.lacksClass = happens(30)
 		d.isSkipped = happens(30)
 	}

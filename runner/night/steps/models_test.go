@@ -3,7 +3,7 @@ package steps_test
 import (
 	"context"
 	"maps"
-	"math/rand/v2"
+	"math"
 	"slices"
 	"strings"
 
@@ -34,22 +34,23 @@ const (
 // models has the state of the trainer, the evaluator and the folder hone-results. Its maps are by the night's day.
 type models struct {
 	byDay map[string]model
-	// firstTrained has the first day on which a model was trained on a photograph, by the photograph's ID.
+	// firstTrained has the first day on which a model was trained on a photograph or on its guess, by the photograph's ID.
 	firstTrained map[int]string
 	// inProduction is the day of the model in the folder production, and delivered that of the last on_promotion.
 	inProduction, delivered string
-	// handicaps add to the error rate of tonight's model, by the set's name.
-	handicaps map[string]float64
+	// handicap adds to the error rate of tonight's model on the fixed set.
+	handicap float64
 }
 
 type model struct {
 	errorRate          float64
 	classes            map[int]string
 	lacksClass         bool
-	labels             int
+	dailyErrors        float64
+	lostClass          string
 	isSealed, isCopied bool
 	savedClasses       map[int]string
-	// results are by evaluation set. Only the newest set of random labels is kept.
+	// results are by evaluation set. Only the newest edition is kept.
 	results map[string][]outcome
 }
 
@@ -79,9 +80,18 @@ func (w *world) IsSealed(_ context.Context, night *api.Night) (bool, error) {
 func (w *world) Train(_ context.Context, t *steps.Training) error {
 	day := t.Night.Day
 	classes := maps.Collect(slices.All(w.today.classes))
+	var guessed plan.Log
+	if t.OnBeliefs != nil {
+		var err error
+		guessed, err = t.OnBeliefs(w.believe(t.Unlabelled))
+		if err != nil {
+			return err
+		}
+	}
 	err := w.do("train", func() {
-		w.byDay[day] = model{errorRate: w.today.errorRate, classes: classes, lacksClass: w.today.lacksClass, labels: len(t.Labels)}
-		for _, p := range t.Labels {
+		d := w.today
+		w.byDay[day] = model{errorRate: d.errorRate, classes: classes, lacksClass: d.lacksClass, dailyErrors: d.dailyErrors, lostClass: d.lostClass}
+		for _, p := range slices.Concat(t.Labels, guessed) {
 			if id := idOf(p.Digest); w.firstTrained[id] == "" {
 				w.firstTrained[id] = day
 			}
@@ -91,11 +101,76 @@ func (w *world) Train(_ context.Context, t *steps.Training) error {
 		return err
 	}
 
-	trained := &api.NightModel{TrainedOn: append([]string{t.Night.Round}, t.Datasets...), Labels: len(t.Labels)}
+	trained := &api.NightModel{TrainedOn: append([]string{t.Night.Round}, t.Datasets...), Labels: len(t.Labels), Guesses: len(guessed)}
 	if _, err := t.OnTrained(trained, classes, 0); err != nil {
 		return err
 	}
 	return w.do("seal", func() { w.changeModel(day, func(m *model) { m.isSealed = true }) })
+}
+
+// believe is the teacher.
+func (w *world) believe(unlabelled plan.Log) *plan.Beliefs {
+	if w.today.teacherErrors == 0 {
+		return &plan.Beliefs{}
+	}
+	beliefs := &plan.Beliefs{Encoder: "encoder", Classes: w.today.classes, Probabilities: map[string][]float64{}}
+	for _, p := range unlabelled {
+		id := idOf(p.Digest)
+		class := w.classify(id, beliefs.Classes, w.uniform(-2, id) >= w.today.teacherErrors)
+		beliefs.Probabilities[p.Content] = make([]float64, len(beliefs.Classes))
+		beliefs.Probabilities[p.Content][slices.Index(beliefs.Classes, class)] = 1
+	}
+	return beliefs
+}
+
+// classify returns a photograph's class if a classifier has that class and is right, and otherwise another one.
+func (w *world) classify(id int, classes []string, isRight bool) string {
+	own := slices.Index(classes, w.classes[id])
+	if isRight && own >= 0 {
+		return classes[own]
+	}
+	return classes[(own+1)%len(classes)]
+}
+
+// ease says how easy an example is for a night's model, from 0 to 1. Models mostly fail on the same hard examples.
+func (w *world) ease(night *api.Night, id int) float64 {
+	if w.uniform(night.Number, -id) < 0.3 {
+		return w.uniform(night.Number, id)
+	}
+	return w.uniform(0, id)
+}
+
+// Predict gives a model a low margin on most of the photographs on which it fails.
+func (w *world) Predict(_ context.Context, m steps.Model, photographs plan.Log) (map[*plan.Photograph]plan.Prediction, error) {
+	w.requireOwnClasses(m)
+	own := w.byDay[m.Night.Day]
+	errorRate := own.errorRate + own.dailyErrors
+	if m.Night.Day <= w.today.hardFor {
+		errorRate = 0.75
+	}
+
+	classes := lists.SortedValues(own.classes)
+	predictions := map[*plan.Photograph]plan.Prediction{}
+	for _, p := range photographs {
+		id := idOf(p.Digest)
+		ease := w.ease(m.Night, id)
+		prediction := plan.Prediction{Margin: new(ease + 0.5*math.Sqrt(w.uniform(-3, id)))}
+		if !w.isDetector {
+			prediction.Model = m.Night.Model.Name
+			prediction.Class = w.classify(id, classes, ease >= errorRate && w.classes[id] != own.lostClass)
+		}
+		predictions[p] = prediction
+	}
+
+	// A night survives a failure on a challenger, which may be its own model.
+	call := predictEarlier
+	if m.Night.Day == w.today.date && m.Night.State == api.NightRunning {
+		call = "predict"
+	}
+	if err := w.do(call, nil); err != nil {
+		return nil, err
+	}
+	return predictions, nil
 }
 
 // requireOwnClasses checks that a model's class numbers would be read as the model means them.
@@ -105,7 +180,7 @@ func (w *world) requireOwnClasses(m steps.Model) {
 	}
 }
 
-// evaluate posts a model's results on some examples. Models mostly fail on the same hard examples.
+// evaluate posts a model's results on some examples.
 func (w *world) evaluate(m steps.Model, evalSet string, ids []int, classOf func(id int) string) error {
 	w.requireOwnClasses(m)
 	day := m.Night.Day
@@ -113,31 +188,16 @@ func (w *world) evaluate(m steps.Model, evalSet string, ids []int, classOf func(
 	call := predictEarlier
 	if day == w.today.date {
 		call = "predict"
-		own.errorRate += w.handicaps[humanize.Unversioned(evalSet)]
+		own.errorRate += w.handicap
 	}
 
-	uniform := func(a, b int) float64 {
-		return float64(rand.NewPCG(w.seed<<32+uint64(a), uint64(b)).Uint64()>>11) / (1 << 53)
-	}
 	known := slices.Collect(maps.Values(own.classes))
 	results := lists.Map(ids, func(id int) outcome {
-		ease := uniform(0, id)
-		if uniform(m.Night.Number, -id) < 0.3 {
-			ease = uniform(m.Night.Number, id)
-		}
-		return outcome{class: classOf(id), isCorrect: ease >= own.errorRate && slices.Contains(known, classOf(id))}
+		return outcome{class: classOf(id), isCorrect: w.ease(m.Night, id) >= own.errorRate && slices.Contains(known, classOf(id))}
 	})
 
 	return w.do(call, func() {
-		w.changeModel(day, func(m *model) {
-			earlier := m.results
-			m.results = map[string][]outcome{evalSet: results}
-			for set := range earlier {
-				if humanize.Unversioned(set) != humanize.Unversioned(evalSet) {
-					m.results[set] = earlier[set]
-				}
-			}
-		})
+		w.changeModel(day, func(m *model) { m.results = map[string][]outcome{evalSet: results} })
 	})
 }
 
@@ -149,24 +209,6 @@ func (w *world) OnFixedSet(ctx context.Context, m steps.Model, edition int) (int
 	ids := lists.Tabulate(fixedExamples, func(i int) int { return edition<<24 + i })
 	classOf := func(id int) string { return []string{"bolt", "nut", "washer"}[id%3] }
 	return fixedExamples, w.evaluate(m, w.Edition(ctx, edition), ids, classOf)
-}
-
-func (w *world) OnLabels(_ context.Context, all []steps.Model, evalSet string, labels []plan.Photograph) (int64, error) {
-	ids := lists.Map(labels, func(p plan.Photograph) int { return idOf(p.Digest) })
-	if len(ids) == 0 {
-		return 0, nil
-	}
-	for _, m := range all {
-		for _, id := range ids {
-			if since := w.firstTrained[id]; since != "" && since <= m.Night.Day {
-				w.t.Fatalf("%s: the model of %s is measured on photograph %d, on which it has trained", w.today.date, m.Night.Day, id)
-			}
-		}
-		if err := w.evaluate(m, evalSet, ids, func(id int) string { return w.classes[id] }); err != nil {
-			return 0, err
-		}
-	}
-	return int64(len(ids)), nil
 }
 
 func (w *world) IsTrainedOn(context.Context, *api.Night, string) (bool, error) {
@@ -204,13 +246,14 @@ func (w *world) Compare(_ context.Context, names [2]string, scope verdicts.Scope
 	var cells []losses.Cell
 	var markWorse []func()
 	for _, name := range lists.SortedKeys(later.results) {
-		isLeftOut := w.isDetector && humanize.Unversioned(name) == scope.WithoutTotalsOf
-		if earlier.results[name] == nil || isLeftOut || (scope.EvalSet != "" && scope.EvalSet != name) {
+		if earlier.results[name] == nil || (scope.EvalSet != "" && scope.EvalSet != name) {
 			continue
 		}
 		set := verdicts.GatedSet{Metric: w.metric()}
 		set.A = names[0]
 		set.EvalSet = name
+		set.Everything.A = 1 - accuracyOf(earlier.results[name])
+		set.Everything.B = 1 - accuracyOf(later.results[name])
 		index := len(gate.Sets)
 		gate.Sets = append(gate.Sets, set)
 

@@ -12,29 +12,21 @@ import (
 
 // This file applies the models and the teacher to the camera's photographs, and logs their predictions.
 
-// predict applies a night's model to photographs.
-func (a *attempt) predict(
-	ctx context.Context, night *api.Night, photographs plan.Log,
-) (map[*plan.Photograph]plan.Prediction, error) {
-	if !a.settings.HasPredict || len(photographs) == 0 {
-		return nil, nil
-	}
-	model, err := a.world.Production.Model(night)
-	if err != nil {
-		return nil, err
-	}
-	return a.world.Evaluator.Predict(ctx, model, photographs)
-}
-
 // logEarlier logs the predictions of an earlier model, unless an earlier attempt has. If predict fails on that model, the
 // night goes on without them.
 func (a *attempt) logEarlier(
 	ctx context.Context, night *api.Night, photographs plan.Log, fieldOf func(*plan.Photograph) *plan.Prediction,
 ) error {
-	if slices.ContainsFunc(photographs, func(p *plan.Photograph) bool { return *fieldOf(p) != plan.Prediction{} }) {
+	isLogged := slices.ContainsFunc(photographs, func(p *plan.Photograph) bool { return *fieldOf(p) != plan.Prediction{} })
+	if isLogged || !a.settings.HasPredict || len(photographs) == 0 {
 		return nil
 	}
-	predictions, err := a.predict(ctx, night, photographs)
+	model, err := a.world.Production.Model(night)
+	if err != nil {
+		return err
+	}
+
+	predictions, err := a.world.Evaluator.Predict(ctx, model, photographs)
 	if err != nil && ctx.Err() == nil {
 		a.world.Warnf("The model %s is not measured on tonight's photographs: %v.", night.Model.Name, err)
 	}
@@ -85,11 +77,20 @@ func (a *attempt) guess(ctx context.Context, unlabelled plan.Log, beliefs *plan.
 }
 
 // applyNewModel applies tonight's model to the witnesses of each class, and to tonight's photographs.
-func (a *attempt) applyNewModel(ctx context.Context) (err error) {
+func (a *attempt) applyNewModel(ctx context.Context) error {
 	isFetched := func(p *plan.Photograph) bool { return p.Path != "" }
 	a.evidence.Witnesses = lists.Filter(a.loop.History.Witnesses(a.night, a.log), isFetched)
 	earlier := lists.Filter(a.evidence.Witnesses, func(p *plan.Photograph) bool { return p.Day != a.night.Day })
-	a.evidence.Predictions, err = a.predict(ctx, a.night, append(a.log.Of(a.night.Day), earlier...))
+	photographs := append(a.log.Of(a.night.Day), earlier...)
+	if !a.settings.HasPredict || len(photographs) == 0 {
+		return nil
+	}
+
+	model, err := a.world.Production.Model(a.night)
+	if err != nil {
+		return err
+	}
+	a.evidence.Predictions, err = a.world.Evaluator.Predict(ctx, model, photographs)
 	return err
 }
 

@@ -19,9 +19,6 @@ import (
 // The world checks with each call that no model is measured on a photograph that it has trained on, that a model's
 // class numbers are read with its own classes, and that the history promotes no model without a copy.
 
-// auditLabels is the number of random labels that the manual promises after a change of the photographs.
-const auditLabels = 100
-
 // playDay begins a day, takes the person's action, and plays the night without a fault.
 func (w *world) playDay(d day) {
 	w.t.Helper()
@@ -50,10 +47,10 @@ func (w *world) mustPlay() *api.Night {
 // result describes all that a finished night leaves to people and to later nights.
 func (w *world) result() string {
 	h := w.history()
-	text, err := json.MarshalIndent([]any{
+	text, err := json.Marshal([]any{
 		h.Standing.Last(), h.Terms, h.Standing.Problems(loopName), w.inProduction, w.delivered,
-		w.firstUnseen, w.campaigns[h.Terms.LastCampaign().Name].Committed, len(w.open),
-	}, "", " ")
+		w.firstUnseen, w.campaigns[h.Terms.LastCampaign().Name].Committed, w.open, w.log,
+	})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -155,8 +152,8 @@ func (w *world) requireNothingDue() {
 	if unseen := len(w.classes) - w.firstUnseen; unseen > latePhotos {
 		fail("%d photographs are not imported", unseen)
 	}
-	if want := len(w.answers.Chosen); night.Model.Labels != want {
-		fail("the model has trained on %d of the %d chosen labels", night.Model.Labels, want)
+	if want := len(w.answers); night.Model.Labels != want {
+		fail("the model has trained on %d of the %d labels", night.Model.Labels, want)
 	}
 	if production := h.Standing.Production(); production != nil && !w.isDetector && w.delivered != production.Day {
 		fail("on_promotion has last got the model of %s, and production has that of %s", w.delivered, production.Day)
@@ -169,11 +166,14 @@ func (w *world) requireNothingDue() {
 	if w.today.alert != "" && (change == nil || "since "+change.Day < w.today.alert) {
 		fail("no night has noticed the alert %s", w.today.alert)
 	}
-	if change != nil {
-		due := min(auditLabels-w.drawnSince(change.Day, night.Day), int(night.Photographs.Imported)-chosenEachTime)
-		if drawn := w.drawnSince(night.Day, "9999"); drawn < due {
-			fail("the night has asked for %d random labels, although %d are due since %s", drawn, due, change.Day)
-		}
+
+	// The nights may have borrowed one burst. The first labels after a change are at least those of an ordinary night.
+	const burst = 20
+	if asked := lists.Sum(lists.SortedValues(w.requests)); asked > w.today.ask*(night.Number-1)+burst {
+		fail("%d nights have asked for %d labels", night.Number, asked)
+	}
+	if change == night && w.askedOn(night.Day) < min(w.today.ask, int(night.Photographs.Imported)) {
+		fail("the night has asked for only %d labels after a change", w.askedOn(night.Day))
 	}
 }
 
@@ -218,7 +218,7 @@ func playYear(t *testing.T, seed uint64) {
 			}
 		}
 		for isPlayed := !d.isSkipped; isPlayed; {
-			err := w.playNight(anyFault(40))
+			err := w.playNight(anyFault(50))
 			w.requireProductionOrAlert(err)
 			if err == nil {
 				w.requireNothingDue()
@@ -239,7 +239,7 @@ func TestAYearOfFaultsKeepsProductionAndItsLabelsC51(t *testing.T) {
 	playYear(t, 1)
 }
 
-// decideDays plays some days, and each of their nights also with a model that is worse on one set.
+// decideDays plays some days, and each of their nights also with a model that is worse on the fixed set.
 func decideDays(t *testing.T, seed uint64, days []day) {
 	favour := map[string]int{api.NightRefused: 0, api.NightWaiting: 1, api.NightPromoted: 2}
 	random := rand.New(rand.NewPCG(seed, 2))
@@ -252,17 +252,14 @@ func decideDays(t *testing.T, seed uint64, days []day) {
 		before := w.clone()
 		want := w.mustPlay()
 
-		for _, set := range []string{fixedSet, plan.RandomSet} {
-			worse := before.clone()
-			worse.handicaps = map[string]float64{set: random.Float64()}
-			got := worse.mustPlay()
-			if favour[got.State] > favour[want.State] {
-				t.Fatalf("%s: the model is %s because %s. With the further errors %v, it is %s",
-					d.date, want.State, want.Reason, worse.handicaps, got.State)
-			}
-			if got.State != want.State {
-				stricter++
-			}
+		before.handicap = random.Float64()
+		got := before.mustPlay()
+		if favour[got.State] > favour[want.State] {
+			t.Fatalf("%s: the model is %s because %s. With further errors of %v, it is %s",
+				d.date, want.State, want.Reason, before.handicap, got.State)
+		}
+		if got.State != want.State {
+			stricter++
 		}
 	}
 	if stricter < len(days)/10 {
@@ -273,7 +270,7 @@ func decideDays(t *testing.T, seed uint64, days []day) {
 func TestWorseResultsNeverGiveAMoreFavourableDecision(t *testing.T) {
 	decideDays(t, 1, randomYear(1)[:80])
 
-	// A detector's total on a few random labels may show a loss, while the fixed set leaves a doubt.
+	// A detector's total may show a loss, while a missing class leaves a doubt.
 	days := ordinaryDays(20)
 	for i := range days {
 		days[i].lacksClass = i%2 == 1

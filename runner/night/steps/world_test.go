@@ -2,33 +2,30 @@ package steps_test
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
 	"hone/api"
-	"hone/api/queuename"
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 )
 
-// This file has a world in memory: the server, the camera, the campaigns and the label queue. models_test.go has its
-// models.
+// This file has a world in memory: the server and the campaigns. photographs_test.go and models_test.go have its other
+// parts.
 
 const (
-	loopName       = "parts-nightly"
-	datasetName    = loopName + "-photographs"
-	samplesARound  = 100
-	latePhotos     = 3 // they reach the camera's folder while the night runs
-	fewestForAFit  = 10
-	chosenEachTime = 5
+	loopName      = "parts-nightly"
+	datasetName   = loopName + "-photographs"
+	samplesARound = 100
+	latePhotos    = 3 // they reach the camera's folder while the night runs
+	fewestForAFit = 10
 )
 
 // world implements every part of steps.World. No slice in it is changed in place, so clone is cheap.
@@ -43,35 +40,27 @@ type world struct {
 
 	record api.Loop
 
-	// classes has the true class of each photograph, by its ID. Those from firstUnseen on are not imported yet.
-	classes     []string
-	firstUnseen int
-	versions    [][]plan.Photograph
-	importedOn  string
-
 	campaigns map[string]api.Campaign
 
-	// requests are by day. People answer the open ones before the next night.
-	requests map[string]api.LabelRequest
-	open     []api.LabelledItem
-	answers  steps.Answers
-
+	photographs
 	models
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
-	return &world{t: t, seed: seed, campaigns: map[string]api.Campaign{}, requests: map[string]api.LabelRequest{}, models: newModels()}
+	w := &world{t: t, seed: seed, campaigns: map[string]api.Campaign{}, models: newModels()}
+	w.requests = map[string]int{}
+	return w
+}
+
+// uniform returns a random number from 0 to 1, which depends only on the seed and the arguments.
+func (w *world) uniform(a, b int) float64 {
+	return float64(rand.NewPCG(w.seed<<32+uint64(a), uint64(b)).Uint64()>>11) / (1 << 53)
 }
 
 func (w *world) clone() *world {
 	c := *w
 	c.campaigns = maps.Clone(w.campaigns)
-	c.requests = maps.Clone(w.requests)
-	c.classes = slices.Clip(w.classes)
-	c.versions = slices.Clip(w.versions)
-	c.open = slices.Clip(w.open)
-	c.answers.Chosen = slices.Clip(w.answers.Chosen)
-	c.answers.Drawn = slices.Clip(w.answers.Drawn)
+	c.photographs = w.photographs.clone()
 	c.models = w.models.clone()
 	return &c
 }
@@ -137,19 +126,23 @@ func (w *world) command(f fault, run func(*steps.Loop) error) (err error) {
 	}()
 
 	parts := steps.World{
-		Server: w, Project: w, Camera: w, Generator: w, Labels: w, Trainer: w, Evaluator: w, Production: w,
+		Server: w, Project: w, Camera: w, Photographs: w, Generator: w, Labels: w, Trainer: w, Evaluator: w, Production: w,
 		Now:           func() time.Time { return time.Time{} },
 		Warnf:         func(string, ...any) {},
 		IsInterrupted: func() bool { return false },
 	}
 	settings := plan.Settings{
-		Ask:            chosenEachTime,
+		Ask:            w.today.ask,
+		IsClassifier:   !w.isDetector,
 		Keep:           7,
 		Space:          fmt.Sprint(w.today.classes),
 		HasPhotographs: true,
 		HasPredict:     true,
 		HasOnPromotion: !w.isDetector,
 		FitsCamera:     true,
+	}
+	if w.today.teacherErrors > 0 {
+		settings.Encoder = "encoder"
 	}
 	return run(&steps.Loop{World: parts, Settings: settings, History: w.history()})
 }
@@ -168,38 +161,6 @@ func (w *world) act(f fault) error {
 		return l.Act(w.t.Context(), w.today.action, last.Day, api.Steer{Reason: "a person's"})
 	})
 }
-
-// beginDay takes the day's photographs, and lets people answer the open requests.
-func (w *world) beginDay(d day) {
-	w.today = d
-	w.photograph(d.photographs)
-	for _, item := range w.open {
-		example, _ := queuename.Parse(item.Example)
-		var id int
-		_, _ = fmt.Sscan(example.Name, &id)
-		row := api.Row{Example: item.Example}
-		row.Digest = digestOf(id)
-		if item.Random {
-			w.answers.Drawn = append(w.answers.Drawn, row)
-		} else {
-			w.answers.Chosen = append(w.answers.Chosen, row)
-		}
-	}
-	w.open = nil
-}
-
-func (w *world) photograph(count int) {
-	for range count {
-		w.classes = append(w.classes, w.today.classes[len(w.classes)%len(w.today.classes)])
-	}
-}
-
-func digestOf(id int) (digest loop.Digest) {
-	binary.LittleEndian.PutUint64(digest[:], uint64(id))
-	return digest
-}
-
-func idOf(digest loop.Digest) int { return int(binary.LittleEndian.Uint64(digest[:])) }
 
 func (w *world) ChangeLoop(_ context.Context, _ string, change api.LoopChange) (api.LoopRevision, error) {
 	if change.Revision != w.record.Revision {
@@ -230,44 +191,6 @@ func (w *world) SetUp(context.Context) error { return w.do("set up", nil) }
 
 func (w *world) ReadData(context.Context) (*plan.FixedSet, error) {
 	return &plan.FixedSet{Name: fixedSet, Digest: w.today.tests, IsMeasured: true}, w.do("read the data", nil)
-}
-
-func (w *world) HasImported(day string) (bool, error) {
-	return w.importedOn == day, w.do("read the camera's state", nil)
-}
-
-func (w *world) Import(_ context.Context, day string, _ bool) error {
-	return w.do("import", func() {
-		var version []plan.Photograph
-		for id := w.firstUnseen; id < len(w.classes); id++ {
-			version = append(version, plan.Photograph{Digest: digestOf(id), Day: day})
-		}
-		if len(version) == 0 {
-			return
-		}
-		w.versions = append(w.versions, version)
-		w.firstUnseen = len(w.classes)
-		w.importedOn = day
-		if w.today.photographs > 0 {
-			w.photograph(latePhotos)
-		}
-	})
-}
-
-func (w *world) Latest(context.Context) (latest api.Dataset, _ error) {
-	if count := len(w.versions); count > 0 {
-		latest.Name = datasetName
-		latest.Version = count
-		latest.Samples = int64(len(w.versions[count-1]))
-	}
-	return latest, w.do("find the photographs", nil)
-}
-
-func (w *world) Alerts(context.Context) (alerts []string, _ error) {
-	if w.today.alert != "" {
-		alerts = []string{w.today.alert}
-	}
-	return alerts, w.do("read the alerts", nil)
 }
 
 func (w *world) FindLaunch(context.Context) (steps.Launch, error) {
@@ -312,51 +235,4 @@ func (w *world) Generate(_ context.Context, terms plan.Terms, _ *api.Campaign, r
 		w.campaigns[name] = c
 	})
 	return w.campaigns[name], err
-}
-
-func (w *world) Collect(context.Context) error { return w.do("collect the labels", nil) }
-
-func (w *world) Answers(context.Context) (steps.Answers, error) {
-	return w.answers, w.do("read the answers", nil)
-}
-
-func (w *world) versionOf(night *api.Night) int {
-	var version int
-	_, _ = fmt.Sscanf(night.Photographs.Dataset, datasetName+"@%d", &version)
-	return version
-}
-
-func (w *world) Photographs(_ context.Context, night *api.Night) ([]plan.Photograph, error) {
-	return w.versions[w.versionOf(night)-1], w.do("list the photographs", nil)
-}
-
-// Ask draws the first photographs, which are in no particular order, and chooses the next ones.
-func (w *world) Ask(_ context.Context, q *steps.Question) (api.LabelRequest, error) {
-	night := q.Tonight.Night
-	w.requireOwnClasses(q.Chooser)
-	err := w.do("ask", func() {
-		if w.requests[night.Day].Total > 0 {
-			return
-		}
-		var request api.LabelRequest
-		for i, p := range lists.Head(q.Photographs, q.Random+q.Chosen) {
-			item := api.LabelledItem{Random: i < q.Random}
-			item.Example = queuename.Example{Name: fmt.Sprint(idOf(p.Digest)), Dataset: datasetName, Version: w.versionOf(night)}.String()
-			request.Examples = append(request.Examples, item)
-		}
-		request.Total = len(request.Examples)
-		w.requests[night.Day] = request
-		w.open = append(w.open, request.Examples...)
-	})
-	return w.requests[night.Day], err
-}
-
-// drawnSince returns the number of random labels that the nights from one day up to, but without, another have asked for.
-func (w *world) drawnSince(first, end string) (count int) {
-	for day, request := range w.requests {
-		if first <= day && day < end {
-			count += lists.Count(request.Examples, func(item api.LabelledItem) bool { return item.Random })
-		}
-	}
-	return count
 }

@@ -19,6 +19,8 @@ const (
 	sharpness = 10
 )
 
+var errNotFinite = errors.New("the embeddings have values that are not finite")
+
 // Problem has the images of one regression. Their order is: the samples, the labelled photographs, and the unlabelled
 // photographs.
 type Problem struct {
@@ -29,8 +31,8 @@ type Problem struct {
 	Embeddings [][][]float32
 }
 
-// Solve returns each unlabelled photograph's probability for each class. The problem needs such a photograph, and a
-// sample.
+// Solve returns each unlabelled photograph's probability for each class. The problem needs such a photograph, and an
+// image with a class.
 //
 // With several kinds of embedding, it tries each kind alone and all kinds together. It takes the view with the smallest
 // leave-one-out error on the labelled photographs, and without any of those all kinds together.
@@ -54,6 +56,9 @@ func (p *Problem) Solve() ([][]float64, error) {
 
 	probabilities := best.predict()
 	balance(probabilities)
+	if slices.ContainsFunc(probabilities, floats.HasNaN) {
+		return nil, errNotFinite
+	}
 	return probabilities, nil
 }
 
@@ -118,7 +123,7 @@ func (p *Problem) fit(view []*embedding) (*regression, error) {
 
 	r := &regression{view: view}
 	if !r.kernel.Factorize(kernel) {
-		return nil, errors.New("the embeddings have values that are not finite")
+		return nil, errNotFinite
 	}
 	return r, r.kernel.SolveTo(&r.weights, targets)
 }

@@ -28,7 +28,7 @@ describe("nights", () => {
     const model = { name, path: "best.pt", sha256: "0".repeat(64), trained_on: [`${loop}-1@${number}`], samples: 200, labels: 5 };
     const figures = [
       { model: name, eval_set: "held-out@1", value: 0.9, examples: 500 },
-      { model: name, eval_set: `random-labels@${number}`, random: true, value: 0.7 + number / 100, examples: 100 },
+      { model: name, eval_set: "answers", random: true, value: 0.7 + number / 100, examples: 100, first_day: "2025-02-20", last_day: day },
     ];
     return { day, number, state, reason: "of its results", model, figures, photographs: { imported: 50, changed: number === 2 } };
   }
@@ -43,7 +43,7 @@ describe("nights", () => {
 
   test("the overview names the model in production, and leads to every night", async (t) => {
     const page = await open(t, browser, cluster.url);
-    assert.match(await page.locator("main").innerText(), /@2025-03-03 was promoted.*73\.0% accuracy.*hone model release/s);
+    assert.match(await page.locator("main").innerText(), /@2025-03-03 was promoted.*74\.0% accuracy.*hone model release/s);
     await audit(page);
 
     await page.locator(`a[href$="/loops/${loop}"]`).first().click();
