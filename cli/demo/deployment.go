@@ -15,13 +15,11 @@ import (
 
 // This file simulates the camera and the people of the nightly demo. Hone sees only their files.
 
-// The shares of the factor light in winter, and those of the factor lens before and after some become smudged. In low
-// light, a metal background misleads a model that has seen few such images.
-var (
-	winterLight   = []float64{.5, .3, .2}
-	cleanLenses   = []float64{1, 0}
-	smudgedLenses = []float64{.6, .4}
-)
+// The shares of the factor light in winter. In low light, a metal background misleads a model that has seen few such images.
+var winterLight = []float64{.5, .3, .2}
+
+// backlitShare of the parts are dark on a bright ground once there is a backlight. The generator cannot render that.
+const backlitShare = .4
 
 // deploymentStream separates the deployment's random stream from other uses of the seed.
 const deploymentStream = 0x6465706c6f796564 // "deployed"
@@ -56,6 +54,11 @@ func (d *deployment) draw(night, count int) (pictures []shapes.Picture, classes 
 		if err != nil {
 			return nil, nil, err
 		}
+		if night >= d.calendar.Backlight && d.random.Float64() < backlitShare {
+			for i := range picture {
+				picture[i] = 255 - picture[i]
+			}
+		}
 		pictures = append(pictures, picture)
 		classes = append(classes, uint8(class))
 	}
@@ -65,13 +68,8 @@ func (d *deployment) draw(night, count int) (pictures []shapes.Picture, classes 
 // drawLevel returns a random level, by the factor's shares on that night.
 func (d *deployment) drawLevel(factor *loop.Factor, night int) loop.Code {
 	shares := lists.Map(factor.Levels, func(l loop.Level) float64 { return l.Target })
-	switch {
-	case factor.Name == "light" && night >= d.calendar.Winter:
+	if factor.Name == "light" && night >= d.calendar.Winter {
 		shares = winterLight
-	case factor.Name == "lens" && night >= d.calendar.Smudges:
-		shares = smudgedLenses
-	case factor.Name == "lens":
-		shares = cleanLenses
 	}
 
 	remaining := d.random.Float64()

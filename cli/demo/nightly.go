@@ -18,13 +18,13 @@ import (
 
 // calendar has the nights on which the nightly demo's world changes. They count from 1.
 type calendar struct {
-	// From Winter on, the light is lower, and from Smudges on, some lenses are smudged. The training of Fault is faulty.
-	Nights, Winter, Fault, Smudges int
+	// From Winter on, the light is lower, and from Backlight on, some parts are backlit. The training of Fault is faulty.
+	Nights, Winter, Fault, Backlight int
 }
 
 var (
-	fullCalendar  = calendar{Nights: 21, Winter: 6, Fault: 10, Smudges: 15}
-	quickCalendar = calendar{Nights: 7, Winter: 5, Fault: 2, Smudges: 8}
+	fullCalendar  = calendar{Nights: 21, Winter: 6, Fault: 10, Backlight: 15}
+	quickCalendar = calendar{Nights: 7, Winter: 8, Fault: 2, Backlight: 5}
 )
 
 const (

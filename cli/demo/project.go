@@ -26,7 +26,6 @@ factors:
   - {name: occlusion, levels: {none: 0.7, light: 0.3}}
   - {name: blur, levels: [none, soft]}
   - {name: contrast, levels: [full, mid]}
-  - {name: lens, levels: {clean: 0.95, smudged: 0.05}}
 `
 
 const nightlyCampaign = `name: parts

@@ -57,8 +57,8 @@ func (s *story) beforeNight(night int) {
 	if night == s.calendar.Winter {
 		s.print(night, "Simulation: winter begins, and half of the photographs have low light.")
 	}
-	if night == s.calendar.Smudges {
-		s.print(night, "Simulation: some lenses become smudged.")
+	if night == s.calendar.Backlight {
+		s.print(night, "Simulation: some stations get a backlight, which the generator cannot render.")
 	}
 	if night == s.calendar.Fault {
 		s.print(night, "Simulation: tonight's training confuses the numbers of two classes.")

@@ -29,6 +29,7 @@ func TestTheNightlyDemoRefusesAFaultyModelAndFollowsAChange(t *testing.T) {
 		Accuracy        float64
 		ControlAccuracy float64 `json:"control_accuracy"`
 		Refused         []int   `json:"refused_nights"`
+		Guesses         int
 		Alerts          []api.Attention
 		URL             string
 	}
@@ -36,14 +37,14 @@ func TestTheNightlyDemoRefusesAFaultyModelAndFollowsAChange(t *testing.T) {
 		t.Fatalf("%v: %s", err, p.stdout.String())
 	}
 
-	if result.Accuracy < .85 || result.ControlAccuracy < .8 || result.Accuracy == result.ControlAccuracy {
-		t.Errorf("accuracy %.3f, and %.3f at the launch: want two sound models", result.Accuracy, result.ControlAccuracy)
+	if result.Accuracy < result.ControlAccuracy+.05 || result.Guesses < 100 {
+		t.Errorf("accuracy %.3f with %d guesses, and %.3f at the launch", result.Accuracy, result.Guesses, result.ControlAccuracy)
 	}
 	if !slices.Contains(result.Refused, 2) {
 		t.Errorf("the refused nights are %v, but the second training is faulty", result.Refused)
 	}
 	if !slices.ContainsFunc(result.Alerts, func(a api.Attention) bool { return a.Rule == api.RulePhotographs }) {
-		t.Errorf("no alert reports the darker photographs: %+v", result.Alerts)
+		t.Errorf("no alert reports the backlit photographs: %+v", result.Alerts)
 	}
 	if !strings.HasSuffix(result.URL, "/loops/parts-nightly") {
 		t.Errorf("the demo ends with %s, want the loop's page", result.URL)

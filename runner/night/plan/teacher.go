@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"math"
 	"slices"
 
 	"hone/api"
@@ -12,10 +13,8 @@ import (
 const (
 	// MaxSmallSide is the side up to which photographs are small crops, for which a teacher needs no encoder.
 	MaxSmallSide = 96
-	// The guard counts the newest guardAnswers answers. A teacher that agrees with production on the share safeAgreement of
-	// the recent photographs can do little harm.
-	guardAnswers  = 100
-	safeAgreement = 0.8
+	// The guard counts the newest guardAnswers answers.
+	guardAnswers = 100
 )
 
 // AreSmall reports whether most of the photographs that have been fetched are small crops.
@@ -62,7 +61,7 @@ func (l Log) Teach(day string, unlabelled Log, b *Beliefs) *api.NightTeacher {
 		p.Teacher = b.predict(p, confidence)
 	}
 
-	record.IsOn = l.trusts(day, b.Encoder)
+	record.IsOn = l.trusts(b.Encoder)
 	record.Lead, _ = l.lead(b.Encoder, func(p *Photograph) Prediction { return p.Teacher })
 	if record.IsOn {
 		for _, p := range unlabelled {
@@ -88,16 +87,21 @@ func (b *Beliefs) predict(p *Photograph, confidence float64) Prediction {
 	return Prediction{Model: b.Encoder, Class: class, Margin: new(joint[len(joint)-1] - joint[len(joint)-2])}
 }
 
-// trusts is the guard. It reports whether a teacher has had more of the newest answers right than production, or mostly
-// agrees with production. The answers are not weighted, because a few heavy ones would let a useless teacher pass by chance.
-func (l Log) trusts(day, encoder string) bool {
-	hasBoth := func(p *Photograph) bool { return p.Teacher.Model == encoder && p.Production.Model != "" }
-	answers := lists.Filter(l, func(p *Photograph) bool { return hasBoth(p) && p.isMeasured() })
-	answers = answers[max(0, len(answers)-guardAnswers):]
-	ofTeacher := lists.Count(answers, func(p *Photograph) bool { return isSameClass(p.Teacher.Class, p.Answer.Class) })
-	ofProduction := lists.Count(answers, func(p *Photograph) bool { return isSameClass(p.Production.Class, p.Answer.Class) })
-
-	recent := lists.Filter(l.recent(day), hasBoth)
-	agreed := lists.Count(recent, func(p *Photograph) bool { return isSameClass(p.Teacher.Class, p.Production.Class) })
-	return ofTeacher > ofProduction || (agreed > 0 && float64(agreed) >= safeAgreement*float64(len(recent)))
+// trusts is the guard. It reports whether a teacher has had more of the newest answers right than production, by over one
+// standard error. Agreement with production is not enough: a model then learns their shared errors, which samples would
+// have repaired. The answers are not weighted, because a few heavy ones would let a useless teacher pass by chance.
+func (l Log) trusts(encoder string) bool {
+	answers := lists.Filter(l, func(p *Photograph) bool { return p.Teacher.Model == encoder && p.isMeasured() })
+	var wins, losses float64
+	for _, p := range answers[max(0, len(answers)-guardAnswers):] {
+		isTeacherRight := isSameClass(p.Teacher.Class, p.Answer.Class)
+		isProductionRight := isSameClass(p.Production.Class, p.Answer.Class)
+		if isTeacherRight && !isProductionRight {
+			wins++
+		}
+		if isProductionRight && !isTeacherRight {
+			losses++
+		}
+	}
+	return wins-losses > math.Sqrt(wins+losses)
 }
