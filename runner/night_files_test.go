@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"image"
 	"image/png"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -192,4 +193,46 @@ func TestProductionHasOnlyAWholeRecordedModelC51(t *testing.T) {
 		t.Fatal(err)
 	}
 	requireProduction("2025-03-03")
+}
+
+// fakePython stands in for the interpreter. It embeds each image as the number 1, and notes the size of the folder.
+const fakePython = `#!/bin/sh
+[ $# -gt 2 ] || exit 0
+[ "$4" != missing ] || { echo "the encoder missing cannot be loaded" >&2; exit 1; }
+for name in $(tr -c 'a-z\n' ' '); do
+	[ "$name" = png ] || printf '\0\0\200\77' >"$5/$name"
+done
+cat "$5"/* | wc -c >>"$0.calls"
+`
+
+func TestAnImageIsEmbeddedOnceAndForgottenWithItsPhotographC35(t *testing.T) {
+	dir := t.TempDir()
+	python := filepath.Join(dir, "python")
+	if err := os.WriteFile(python, []byte(fakePython), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("HONE_PYTHON", python)
+	update := func(encoder string, names ...string) (map[string][]float32, error) {
+		images := map[string]string{}
+		for _, name := range names {
+			images[name] = name + ".png"
+		}
+		return files.Embeddings{Dir: filepath.Join(dir, "embeddings"), Encoder: encoder}.Update(t.Context(), images, io.Discard)
+	}
+
+	for _, names := range [][]string{{"a", "b"}, {"b"}, {"b", "c", "d"}} {
+		if vectors, err := update("some/model", names...); err != nil || len(vectors) != len(names) || vectors["b"][0] != 1 {
+			t.Fatalf("%v: %v, %v", names, vectors, err)
+		}
+	}
+	// The first call has left two embeddings of four bytes, and the only further call three.
+	if calls, _ := os.ReadFile(python + ".calls"); !slices.Equal(strings.Fields(string(calls)), []string{"8", "12"}) {
+		t.Errorf("after each call of the encoder, the folder had %q bytes", calls)
+	}
+
+	_, err := update("missing", "b")
+	left, _ := filepath.Glob(filepath.Join(dir, "embeddings/*/*"))
+	if err == nil || !strings.Contains(err.Error(), "cannot be loaded") || len(left) > 0 {
+		t.Errorf("with another encoder, the error is %v, and the folder has %v", err, left)
+	}
 }

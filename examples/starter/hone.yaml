@@ -15,6 +15,7 @@ setup: python3 simulate.py # writes photos and test; remove this line when you h
 nightly:
   photographs: camera # the camera's folder, with a folder for each day or without
   samples: 100        # new samples each night
-  ask: 5              # labels each night, besides two random ones
+  ask: 5              # labels a night, on average
+  # encoder: facebook/dinov2-small # learns from unlabelled photographs; needs PyTorch
   model: model.json   # the file or folder in {results} that production needs
 predict: python3 predict.py --model {model} --images {images} --out {results}

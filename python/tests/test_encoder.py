@@ -14,6 +14,7 @@ import numpy as np  # noqa: E402
 from PIL import Image  # noqa: E402
 
 from hone import HoneError  # noqa: E402
+from hone.tag._embedding import SIDE, embed  # noqa: E402
 from hone.tag.encoder import INPUT_SIDE, Encoder  # noqa: E402
 
 TINY = {"hidden_size": 16, "intermediate_size": 16, "num_hidden_layers": 1, "num_attention_heads": 2}
@@ -69,3 +70,16 @@ def test_random_output_is_rejected(tmp_path: Path) -> None:
     save(tmp_path, "ViTMAEModel", {**VISION, "patch_size": 4, "initializer_range": 1.0})
     with pytest.raises(HoneError, match="differs from call to call"):
         Encoder(str(tmp_path))
+
+
+def test_a_teachers_embedding_has_the_class_token_and_the_mean_patch(tmp_path: Path) -> None:
+    model = save(tmp_path / "model", "Dinov2Model", {**VISION, "image_size": 28, "patch_size": 14})
+    Image.new("RGB", (300, 200), "white").save(tmp_path / "white.png")
+    (tmp_path / "broken.png").write_bytes(b"no image")
+    images = {name: str(tmp_path / f"{name}.png") for name in ("broken", "white")}
+
+    embed(Encoder(str(tmp_path / "model"), SIDE, with_patches=True), images, tmp_path)
+
+    tokens = model(torch.ones(1, 3, SIDE, SIDE)).last_hidden_state[0].detach().numpy()
+    assert np.allclose(np.fromfile(tmp_path / "white", "<f4"), [*tokens[0], *tokens[1:].mean(0)], atol=1e-5)
+    assert (tmp_path / "broken").read_bytes() == b""

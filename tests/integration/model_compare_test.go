@@ -8,7 +8,6 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/tests/long"
-	"hone/verdicts"
 )
 
 // gateCase posts the results of the versions LINE@1 and LINE@2.

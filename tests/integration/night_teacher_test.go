@@ -81,9 +81,9 @@ func TestATeachersGuessesTrainTheModelButAreNoLabelsC35(t *testing.T) {
 	// The teacher has learned the stripes from the first answers, and shows that on the second day's.
 	p.photographStripes("camera/"+dayOfNight(2), 40, truth)
 	p.play(2, "sound", api.NightPromoted, "weak")
+	p.hone(cmdutil.ExitOK, "sample", "erase", "--space", "c-nightly", "--where", "example LIKE '%-01/1%.png%'", "--reason", "asked", "--yes")
 	p.hone(cmdutil.ExitOK, "model", "audit", "30")
 	answer()
-	p.hone(cmdutil.ExitOK, "sample", "erase", "--space", "c-nightly", "--where", "example LIKE '%-01/1%.png%'", "--reason", "asked", "--yes")
 	p.photographStripes("camera/"+dayOfNight(3), 10, truth)
 	result := p.play(3, "sound", api.NightPromoted, "weak")
 
