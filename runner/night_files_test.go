@@ -146,7 +146,7 @@ func TestProductionHasOnlyAWholeRecordedModelC51(t *testing.T) {
 		}
 		night := &api.Night{Day: day, Number: number, State: api.NightPromoted, Model: &api.NightModel{Path: path, SHA256: digest}}
 		entries = append(entries, api.LoopEntry{Night: night})
-		if err := results.SaveClasses(day, map[int]string{0: day}); err != nil {
+		if err := results.SaveClasses(day, files.Classes{Trained: map[int]string{0: day}}); err != nil {
 			t.Fatal(err)
 		}
 		return night
@@ -175,7 +175,7 @@ func TestProductionHasOnlyAWholeRecordedModelC51(t *testing.T) {
 	}
 
 	for day, want := range map[string]string{"2025-03-02": "", "2025-03-03": "2025-03-03"} {
-		if classes, err := results.Classes(day); classes[0] != want || err != nil {
+		if classes, err := results.Classes(day); classes.Trained[0] != want || err != nil {
 			t.Errorf("the model of %s has the classes %v (%v), but they must last as long as its copy", day, classes, err)
 		}
 	}
@@ -232,7 +232,7 @@ func TestAnImageIsEmbeddedOnceAndForgottenWithItsPhotographC35(t *testing.T) {
 
 	_, err := update("missing", "b")
 	left, _ := filepath.Glob(filepath.Join(dir, "embeddings/*/*"))
-	if err == nil || !strings.Contains(err.Error(), "cannot be loaded") || len(left) > 0 {
-		t.Errorf("with another encoder, the error is %v, and the folder has %v", err, left)
+	if err == nil || !strings.Contains(err.Error(), "cannot be loaded") || len(left) != 1 {
+		t.Errorf("with a misspelt encoder, the error is %v, and the folder has %v", err, left)
 	}
 }

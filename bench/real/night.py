@@ -1,6 +1,6 @@
-"""Measures the model that hone night keeps in production, beside cron scripts with as many labels. See bench/NIGHTLY.md.
+"""Measures the model that hone night keeps in production, beside cron scripts with as many labels.
 
-Each seed's result is stored, so a repeated command resumes.
+See bench/NIGHTLY.md. Each seed's result is stored, so a repeated command resumes.
 """
 
 from __future__ import annotations
@@ -72,7 +72,9 @@ def play(world: World, seed: int, options: argparse.Namespace, folder: Path) -> 
     embeddings = stored_embeddings(world, options.encoder, SIDE, options.store) if is_stored else None
 
     faulty_nights = [len(world.days) * (number + 1) // (len(FAULTS) + 1) for number in range(len(FAULTS))]
-    faults = dict(zip(faulty_nights, np.random.default_rng(seed).permutation(FAULTS).tolist())) if options.faults else {}
+    faults = (
+        dict(zip(faulty_nights, np.random.default_rng(seed).permutation(FAULTS).tolist())) if options.faults else {}
+    )
     project = Project(options.hone, folder, world, seed, backbone, features, encoder, embeddings, options.delay, faults)
     rows = list(project.play())
 
@@ -82,7 +84,9 @@ def play(world: World, seed: int, options: argparse.Namespace, folder: Path) -> 
     if not options.margin_only:
         arms["margin, with Hone's bursts"] = scripts.play(asked)
         arms["margin and self-training"] = scripts.play(scripts.evenly(sum(asked)), self_trains=True)
-        arms |= {f"margin, {times} times the labels": scripts.play(scripts.evenly(times * sum(asked))) for times in MULTIPLES}
+        arms |= {
+            f"margin, {times} times the labels": scripts.play(scripts.evenly(times * sum(asked))) for times in MULTIPLES
+        }
     return [row | {"scripts": {arm: arms[arm][night] for arm in arms}} for night, row in enumerate(rows)]
 
 
@@ -97,7 +101,10 @@ def measure(world: World, seed: int, options: argparse.Namespace) -> Rows:
 
 def labels_needed(accuracies: dict[str, Array], own: float) -> str:
     """How many times Hone's labels the margin script needs for Hone's accuracy, by linear interpolation."""
-    curve = [accuracies["margin"].mean(), *(accuracies[f"margin, {times} times the labels"].mean() for times in MULTIPLES)]
+    curve = [
+        accuracies["margin"].mean(),
+        *(accuracies[f"margin, {times} times the labels"].mean() for times in MULTIPLES),
+    ]
     if own > max(curve):
         return f"over {MULTIPLES[-1]}"
     return "at most 1" if own <= curve[0] else f"{np.interp(own, np.maximum.accumulate(curve), (1, *MULTIPLES)):.1f}"
@@ -108,9 +115,12 @@ def report_loop(runs: list[Rows]) -> None:
     nights = [row for rows in runs for row in rows]
     print(f"labels in a run: {sum(row['labels'] for row in nights) / len(runs):.0f}")
     print(f"nights with guesses: {100 * np.mean([row['guesses'] > 0 for row in nights]):.0f} %")
-    print(f"sound models refused: {100 * np.mean([row['state'] == 'refused' for row in nights if not row['fault']]):.1f} %")
+    refused = [row["state"] == "refused" for row in nights if not row["fault"]]
+    print(f"sound models refused: {100 * np.mean(refused):.1f} %")
     print(f"models that waited: {sum(row['state'] == 'waiting' for row in nights)}")
-    faulty = [any(row["production"] == night["day"] for row in rows) for rows in runs for night in rows if night["fault"]]
+    faulty = [
+        any(row["production"] == night["day"] for row in rows) for rows in runs for night in rows if night["fault"]
+    ]
     if faulty:
         print(f"faulty models that reached production: {sum(faulty)} of {len(faulty)}")
 
@@ -142,8 +152,12 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     source = parser.add_mutually_exclusive_group(required=True)
     source.add_argument("task", nargs="?", choices=DEPLOYMENTS, help="small images with rendered samples; needs --data")
-    source.add_argument("--photographs", type=Path, help="FOLDER/PHASE/CLASS/IMAGE; the first phase stands in for samples")
-    parser.add_argument("--trainer", choices=BACKBONES, default="head", help="for --photographs: on ResNet-18, or DINOv2")
+    source.add_argument(
+        "--photographs", type=Path, help="FOLDER/PHASE/CLASS/IMAGE; the first phase stands in for samples"
+    )
+    parser.add_argument(
+        "--trainer", choices=BACKBONES, default="head", help="for --photographs: on ResNet-18, or DINOv2"
+    )
     parser.add_argument("--encoder", help=f"a model, noise or none; default: {DEFAULT} for --photographs, or else none")
     parser.add_argument("--hone", default="hone", help="the binary")
     parser.add_argument("--data", type=Path, help="the folder that has gtsrb, mnist and Chars74K")
@@ -152,9 +166,13 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--first-seed", type=int, default=11)
     parser.add_argument("--nights", type=int, help="of each phase; default: 12 for --photographs, or else 10")
     parser.add_argument("--delay", type=int, default=1, help="the nights until a question is answered")
-    parser.add_argument("--faults", action="store_true", help="plant four faulty trainings, which the scripts do not get")
+    parser.add_argument(
+        "--faults", action="store_true", help="plant four faulty trainings, which the scripts do not get"
+    )
     parser.add_argument("--margin-only", action="store_true", help="leave out the further scripts")
-    parser.add_argument("--cold", action="store_true", help="let each night run the encoder, instead of using the store")
+    parser.add_argument(
+        "--cold", action="store_true", help="let each night run the encoder, instead of using the store"
+    )
     parser.add_argument("--folder", type=Path, help="an empty folder in which to leave the project of a single seed")
 
     options = parser.parse_args()

@@ -10,8 +10,8 @@ from night_trainer import Backbone, Head
 from night_worlds import Photograph, World
 from photographs_features import Array
 
-# The shares of the answers and of the model's own guesses in the training folder. On the tuning seeds, the answers' share
-# 0.5 served the script better than 0.4 or 0.6.
+# The shares of the answers and of the model's own guesses in the training folder. On the tuning seeds, the
+# answers' share 0.5 served the script better than 0.4 or 0.6.
 MARGIN_SHARES = (0.5, 0.0)
 SELF_TRAINING_SHARES = (0.4, 0.2)
 RECENT_DAYS = 14
@@ -55,7 +55,7 @@ class Scripts:
         accuracies = []
         for night, day in enumerate(self.world.days):
             answers = [photograph for photograph, when in asked.items() if when + self.delay <= night]
-            guesses = self._surer_half(model, night, set(answers)) if self_trains and model else []
+            guesses: list[Photograph] = self._surer_half(model, night, set(answers)) if self_trains and model else []
             model = self._train(self.samples[night], answers, guesses)
             accuracies.append(100 * float(self.features.are_right(model, self.world.tests[night]).mean()))
 
@@ -70,7 +70,9 @@ class Scripts:
         recent = list(dict.fromkeys(photograph for day in days for photograph in day if photograph not in answered))
         classes, margins = model.predict(self.features.of(recent))
         medians = {name: np.median(margins[classes == name]) for name in set(classes)}
-        return [Photograph(p.content, name) for p, name, margin in zip(recent, classes, margins) if margin >= medians[name]]
+        return [
+            Photograph(p.content, name) for p, name, margin in zip(recent, classes, margins) if margin >= medians[name]
+        ]
 
     def _train(self, samples: list[Photograph], answers: list[Photograph], guesses: list[Photograph]) -> Head:
         shares = SELF_TRAINING_SHARES if guesses else MARGIN_SHARES

@@ -46,7 +46,7 @@ def encoded(image: Image.Image, kind: str) -> bytes:
 
 
 def read_phases(folder: Path) -> list[list[Photograph]]:
-    """Reads FOLDER/PHASE/CLASS/IMAGE, in the order of the phases' names. All images become JPEG files, and occur once."""
+    """Reads FOLDER/PHASE/CLASS/IMAGE, in the order of the phases' names. Each image occurs once, as a JPEG file."""
     phases = []
     seen = set()
     for phase in sorted(path for path in folder.iterdir() if path.is_dir()):
@@ -60,7 +60,9 @@ def read_phases(folder: Path) -> list[list[Photograph]]:
         phases.append(photographs)
 
     if len(phases) < 2 or not all(phases):
-        raise SystemExit(f"{folder} needs at least two folders PHASE/CLASS/IMAGE, of which the first stands in for samples")
+        raise SystemExit(
+            f"{folder} needs at least two folders PHASE/CLASS/IMAGE, of which the first stands in for samples"
+        )
     return phases
 
 
@@ -90,7 +92,7 @@ def from_deployment(deployment: Deployment, seed: int, nights: int) -> World:
     def photographs(data: Data) -> list[Photograph]:
         return [Photograph(encoded(Image.fromarray(image), "PNG"), classes[label]) for image, label in zip(*data)]
 
-    days = []
+    days: list[list[Photograph]] = []
     tests = []
     for phase in deployment.phases:
         pool = photographs(phase.pool)
@@ -100,4 +102,6 @@ def from_deployment(deployment: Deployment, seed: int, nights: int) -> World:
             days.append([pool[row] for row in rows[:200]])
 
     fixed = photographs(deployment.phases[0].test)[: 2 * FIXED_EXAMPLES : 2]
-    return World(deployment.name, ".png", space, deployment.generator, days, tests, fixed, 7, (200, 200), unmeasured=nights)
+    return World(
+        deployment.name, ".png", space, deployment.generator, days, tests, fixed, 7, (200, 200), unmeasured=nights
+    )

@@ -118,7 +118,7 @@ func writeNight(w io.Writer, result *night.Result, isCheck bool) {
 	}
 	summary := result.Loop
 	if isCheck {
-		summary = api.LoopSummary{Training: summary.Training, Cost: summary.Cost}
+		summary = api.LoopSummary{Training: summary.Training, Teacher: summary.Teacher, Cost: summary.Cost}
 	}
 	cmdutil.WriteLoop(w, &summary, fields...)
 

@@ -48,7 +48,8 @@ type Audited struct {
 func Audit(ctx context.Context, options workspace.Options, count int, show func(*Audited) error) error {
 	return openByDay(ctx, options, func(ctx context.Context, s *session, l *steps.Loop) error {
 		if !l.Settings.IsClassifier {
-			return s.ws.KeyErrorf("an audit measures a classifier, which needs format: imagefolder, predict, and photographs under nightly")
+			return s.ws.KeyErrorf("an audit measures a classifier, which needs format: imagefolder, predict, " +
+				"and photographs under nightly")
 		}
 		asked, err := l.Audit(ctx, count)
 		if err != nil {

@@ -76,7 +76,9 @@ func (q *labelQueue) Ask(ctx context.Context, name string, photographs plan.Log,
 }
 
 // offerForSorting copies the photographs of a request into the folder to-label.
-func (q *labelQueue) offerForSorting(ctx context.Context, requested []api.LabelledItem, classes []string, photographs plan.Log) error {
+func (q *labelQueue) offerForSorting(
+	ctx context.Context, requested []api.LabelledItem, classes []string, photographs plan.Log,
+) error {
 	isOpen := map[string]bool{}
 	for _, item := range requested {
 		isOpen[item.Example] = item.At == ""

@@ -101,6 +101,11 @@ func openLog(opening *workspace.Request, day string) (*os.File, error) {
 func play(ctx context.Context, s *session, l *steps.Loop, show func(*Result) error) error {
 	isRepeated := l.History.IsDecided(s.day)
 	playErr := l.Play(ctx, s.day)
+	for _, e := range l.History.Entries {
+		if e.IsAutomatic && e.At == "" { // the server sets the time of earlier commands' entries
+			s.notef("Before the training, the loop has put %s into production, because %s.", e.Model, e.Reason)
+		}
+	}
 	if failure, hasFailed := errors.AsType[*steps.Failure](playErr); hasFailed {
 		return explainFailure(ctx, s, l.History, failure)
 	}

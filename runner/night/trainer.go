@@ -1,6 +1,7 @@
 package night
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -70,9 +71,10 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 		call.MeasuredSet = t.fixed.name
 	}
 	var guesses []export.Guess
-	call.Guess = func(data *export.Folder) (_ []export.Guess, err error) {
-		guesses, err = t.guess(ctx, order, data, own)
-		return guesses, err
+	var teacherErr error // the trainer would report it as an error of the export
+	call.Guess = func(data *export.Folder) ([]export.Guess, error) {
+		guesses, teacherErr = t.guess(ctx, order, data, own)
+		return guesses, teacherErr
 	}
 	call.BeforeSeal = func(data *export.Folder) (int64, error) {
 		model, err := t.describeModel(call, data)
@@ -90,7 +92,10 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 	job := t.ws.NewJob(t.name, arms.Hone, 0)
 	job.Server = t.ws.ServerURL
 	job.History = project.DigestOfValues(t.ws.Sources.TrainingInputs(), night.Round, further, answers, t.ws.Nightly.Encoder)[:8]
-	run := func() error { return t.ws.Trainer.RunNight(ctx, job, call) }
+	run := func() error {
+		err := t.ws.Trainer.RunNight(ctx, job, call)
+		return cmp.Or(teacherErr, err)
+	}
 	if call.IsFinished(job) { // its files would seem to be the user's, because they are older than this attempt
 		return run()
 	}
@@ -138,7 +143,9 @@ func (t *training) addLabels(order *steps.Training) (datasets []string, _ error)
 }
 
 // guess returns the guesses for {data}. own has the examples under the key labels.
-func (t *training) guess(ctx context.Context, order *steps.Training, data *export.Folder, own *labelled.Set) ([]export.Guess, error) {
+func (t *training) guess(
+	ctx context.Context, order *steps.Training, data *export.Folder, own *labelled.Set,
+) ([]export.Guess, error) {
 	if order.OnBeliefs == nil {
 		return nil, nil
 	}

@@ -81,9 +81,10 @@ func TestATeachersGuessesTrainTheModelButAreNoLabelsC35(t *testing.T) {
 	// The teacher has learned the stripes from the first answers, and shows that on the second day's.
 	p.photographStripes("camera/"+dayOfNight(2), 40, truth)
 	p.play(2, "sound", api.NightPromoted, "weak")
-	p.hone(cmdutil.ExitOK, "sample", "erase", "--space", "c-nightly", "--where", "example LIKE '%-01/1%.png%'", "--reason", "asked", "--yes")
 	p.hone(cmdutil.ExitOK, "model", "audit", "30")
 	answer()
+	const firstDaysOnes = "example LIKE '%-01/1%.png%'"
+	p.hone(cmdutil.ExitOK, "sample", "erase", "--space", "c-nightly", "--where", firstDaysOnes, "--reason", "asked", "--yes")
 	p.photographStripes("camera/"+dayOfNight(3), 10, truth)
 	result := p.play(3, "sound", api.NightPromoted, "weak")
 
@@ -110,7 +111,8 @@ func TestATeachersGuessesTrainTheModelButAreNoLabelsC35(t *testing.T) {
 
 	erased, _ := os.ReadFile(filepath.Join(p.dir, "camera", dayOfNight(1), "1.png"))
 	isTrace := func(content string) bool { return content == string(erased) || strings.Contains(content, "-01/1.png") }
-	if left := slices.Concat(p.filesWith(".hone/night", isTrace), p.filesWith("hone-results/c-nightly", isTrace)); len(left) > 0 {
+	left := slices.Concat(p.filesWith(".hone/night", isTrace), p.filesWith("hone-results", isTrace))
+	if len(left) > 0 {
 		t.Errorf("the erased photograph is still in %v", left)
 	}
 }

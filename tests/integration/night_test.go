@@ -144,6 +144,8 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 	first := launch.Night
 	p.requireFile("uploaded", "first")
 	requireOutput(t, fmt.Sprint(launch.Loop.Steps), "Sort the files in hone-results/to-label")
+	audited, _ := p.hone(cmdutil.ExitOK, "model", "audit", "2")
+	requireOutput(t, audited, "Asked for 2 labels")
 	p.sortPhotographs()
 
 	// A failed night says why, raises an alert, and is continued.
@@ -156,13 +158,13 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 
 	second := p.play(2, "ruined", api.NightRefused, "first")
 	requireOutput(t, second.Night.Reason+second.Loop.Why, "on the fixed set", "has 0.0% instead of 100.0%", "2025-03-02 was refused")
-	if m := second.Night.Model; m.Samples != 20 || m.Labels != 12 || first.Photographs.AskedLabels != 12 || second.Night.Generated != 10 {
+	if m := second.Night.Model; m.Samples != 20 || m.Labels != 14 || second.Night.Generated != 10 {
 		t.Errorf("the second model had %+v, after %d labels and %d new samples", m, first.Photographs.AskedLabels, second.Night.Generated)
 	}
 	if text := fmt.Sprint(second.Loop.Steps); strings.Contains(text, "failed") {
 		t.Errorf("the alert lasts: %s", text)
 	}
-	requireOutput(t, second.Loop.Quality, "they have 12 of the 20 answers")
+	requireOutput(t, second.Loop.Quality, "they have 14 of the 20 answers")
 
 	// A night writes only its own samples, and a finished night does nothing again.
 	p.play(3, "third", api.NightPromoted, "third")
@@ -484,7 +486,7 @@ else:
 
 	p.requireFile("hone-results/production/model", "Axle a b")
 	requireOutput(t, stdout, "from 22 random answers")
-	if !regexp.MustCompile(`quality +100\.0% accuracy`).MatchString(stdout) {
+	if !regexp.MustCompile(`production had 100\.0% accuracy`).MatchString(stdout) {
 		t.Errorf("the first model has every photograph of the second day right, but the night says:\n%s", stdout)
 	}
 }

@@ -2,7 +2,6 @@ package promotion
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -13,8 +12,12 @@ import (
 
 // This file says how good production and the teacher are.
 
-// largeLead is the teacher's lead from which the team's backbone, and not the number of labels, limits the model.
-const largeLead = 0.1
+// If the teacher still has largeLead after taughtModels models have trained on its guesses, the team's backbone limits the
+// model, and not the number of labels.
+const (
+	largeLead    = 0.1
+	taughtModels = 7
+)
 
 // DaysBefore returns the date some days before another.
 func DaysBefore(day string, days int) string {
@@ -64,7 +67,7 @@ func DescribeFigure(f *api.ModelFigure) string {
 	if f.Metric != "" {
 		text = f.Metric + " " + Format(f.Metric, f.Value)
 	}
-	if f.Interval != nil {
+	if f.Interval != nil && f.Interval[0] < f.Interval[1] { // an audit may have covered all photographs
 		text += fmt.Sprintf(" (%s to %s)", Format(f.Metric, f.Interval[0]), Format(f.Metric, f.Interval[1]))
 	}
 
@@ -99,7 +102,7 @@ func (s *Standing) describeQuality(f *api.ModelFigure) string {
 		return text + humanize.Optional(" Recent photographs give no figure, because %s.", whyNoFigure(s.LastDecided()))
 	}
 
-	text += describeNone(f)
+	text = "The models in production had " + text + describeNone(f)
 	if figures := datedFigures(s.LastDecided()); len(figures) > 1 {
 		text += fmt.Sprintf(" Since the photographs changed: %s.%s", DescribeFigure(&figures[1]), describeNone(&figures[1]))
 	} else if change != nil && change.Day > f.FirstDay {
@@ -134,14 +137,17 @@ func whyNoFigure(n *api.Night) string {
 // DescribeLead completes a sentence whose subject is a classifier.
 func DescribeLead(l *api.Lead) string {
 	verb := "leads"
+	points := []float64{100 * l.Value, 100 * l.Interval[0], 100 * l.Interval[1]}
 	if l.Value < 0 {
 		verb = "trails"
+		points = []float64{-points[0], -points[2], -points[1]}
 	}
-	return fmt.Sprintf("%s production by %.1f ± %.1f points, on %s",
-		verb, 100*math.Abs(l.Value), 50*(l.Interval[1]-l.Interval[0]), humanize.Count(l.Answers, "new answer"))
+	return fmt.Sprintf("%s production by %.1f points (%.1f to %.1f), on %s",
+		verb, points[0], points[1], points[2], humanize.Count(l.Answers, "answer"))
 }
 
-func describeTeacher(t *api.NightTeacher) string {
+func (s *Standing) describeTeacher() string {
+	t := s.LastDecided().Teacher
 	switch {
 	case t == nil:
 		return ""
@@ -157,7 +163,8 @@ func describeTeacher(t *api.NightTeacher) string {
 		return text
 	}
 	text += fmt.Sprintf(" It %s.", DescribeLead(t.Lead))
-	if t.Lead.Value >= largeLead && t.Lead.Interval[0] > 0 {
+	taught := lists.Count(s.Promoted, func(n *api.Night) bool { return n.Model.Guesses > 0 })
+	if t.Lead.Value >= largeLead && t.Lead.Interval[0] > 0 && taught >= taughtModels {
 		text += " Such a lead suggests that your model's backbone is the limit."
 	}
 	return text

@@ -52,7 +52,7 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 			"until new answers show that one is sound, or you release production.", name, s.Hold.Model, s.Hold.Reason)
 	}
 	if earlier, now := s.fall(); now != nil {
-		add("accuracy", "hone status", "In the loop %s, production has %s. Before that, it had %s.",
+		add("accuracy", "hone status", "In the loop %s, the models in production had %s. Before that, they had %s.",
 			name, DescribeFigure(now), DescribeFigure(earlier))
 	}
 	if e := s.FailedDeployment; e != nil {
@@ -98,7 +98,7 @@ func (s *Standing) Summary(name string) api.LoopSummary {
 	}
 	out.Quality = s.describeQuality(out.Figure)
 	out.Training = describeTraining(production)
-	out.Teacher = describeTeacher(s.LastDecided().Teacher)
+	out.Teacher = s.describeTeacher()
 	return out
 }
 

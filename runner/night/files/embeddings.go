@@ -44,11 +44,11 @@ func (e Embeddings) folderName() string {
 func (e Embeddings) Update(ctx context.Context, images map[string]string, log io.Writer) (map[string][]float32, error) {
 	own := e.folderName()
 	dir := filepath.Join(e.Dir, own)
-	err := errors.Join(
-		os.MkdirAll(dir, 0o755),
-		filetree.Prune(e.Dir, func(name string) bool { return name == own }),
-		filetree.Prune(dir, func(name string) bool { return images[name] != "" }),
-	)
+	err := os.MkdirAll(dir, 0o755)
+	for _, folder := range filetree.Entries(e.Dir) {
+		isWanted := func(name string) bool { return images[name] != "" }
+		err = errors.Join(err, filetree.Prune(filepath.Join(e.Dir, folder.Name()), isWanted))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +61,11 @@ func (e Embeddings) Update(ctx context.Context, images map[string]string, log io
 		if err := e.embed(ctx, missing, dir, log); err != nil {
 			return nil, err
 		}
+	}
+
+	// Another encoder's embeddings go only now, so that a misspelt name costs nothing.
+	if err := filetree.Prune(e.Dir, func(name string) bool { return name == own }); err != nil {
+		return nil, err
 	}
 	return readEmbeddings(dir, images)
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"hone/api"
@@ -120,6 +121,9 @@ func (s *Sorting) Collect(ctx context.Context, client *api.Client, space, datase
 			if problem != nil && !isRefusal(problem) {
 				return "", problem
 			}
+			if problem != nil && isErased(ctx, client, space, dataset, example) {
+				problem = nil
+			}
 		}
 
 		if problem != nil {
@@ -178,6 +182,12 @@ func record(ctx context.Context, client *api.Client, space, example, class strin
 	}
 	_, err := client.RecordLabels(ctx, space, api.Labels{Labels: []api.Label{label}, Author: sortingAuthor})
 	return err
+}
+
+// isErased reports whether an example that was asked for is in no request any more, not even in an expired one.
+func isErased(ctx context.Context, client *api.Client, space, dataset, example string) bool {
+	queue, err := client.LabelQueue(ctx, space, dataset, true /* expired */)
+	return err == nil && !slices.ContainsFunc(queue.Examples, func(item api.LabelledItem) bool { return item.Example == example })
 }
 
 // isRefusal reports whether the server has rejected a label, as for an unknown class or another person's answer.

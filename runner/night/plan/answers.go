@@ -73,13 +73,14 @@ func (s *stratumSample) share(has func(*Photograph) bool) (share float64) {
 	return min(1, share)
 }
 
-// interval returns Wilson's interval of a share, with Kish's effective sample size and the finite population correction.
+// interval returns Wilson's interval of a share, with Kish's effective sample size. Each answer has its own finite population
+// correction, because an audit may have covered some days entirely.
 func (s *stratumSample) interval(share float64) (lower, upper float64) {
-	unanswered := 1 - float64(len(s.answers))/s.size
-	if unanswered <= 0 {
+	squares := lists.SumOf(s.weights, func(weight float64) float64 { return weight * (weight - 1) })
+	if squares <= 0 {
 		return share, share
 	}
-	effective := s.size * s.size / lists.SumOf(s.weights, func(w float64) float64 { return w * w }) / unanswered
+	effective := s.size * s.size / squares
 	return statistics.Wilson(share*effective, effective)
 }
 
@@ -158,6 +159,12 @@ func (l Log) lead(model string, predictionOf func(*Photograph) Prediction) (_ *a
 		}
 	}
 
+	// The few answers of the last stratum may all agree by chance, although that stratum has most photographs. The interval
+	// therefore allows for half a further win and half a further loss there (Agresti and Min 2005).
 	loss := cell.Loss(0.05)
-	return &api.Lead{Value: loss.Expected, Interval: [2]float64{loss.Lower, loss.Upper}, Answers: count}, cell.P()
+	last := samples[len(samples)-1]
+	oneAnswer := scale * last.size / float64(len(last.answers)*count)
+	margin := math.Hypot(loss.Upper-loss.Expected, 1.96*oneAnswer)
+	interval := [2]float64{max(-1, loss.Expected-margin), min(1, loss.Expected+margin)}
+	return &api.Lead{Value: loss.Expected, Interval: interval, Answers: count}, cell.P()
 }

@@ -189,25 +189,50 @@ func TestAnAuditNarrowsTheFigureAndThenTrains(t *testing.T) {
 	}
 }
 
+func TestAWholeAuditDoesNotNarrowTheIntervalOfLaterDays(t *testing.T) {
+	days := steadyDays(6, 0.5)
+	w := playDays(t, 1, days[:4])
+	err := w.command(fault{}, func(l *steps.Loop) error {
+		_, err := l.Audit(t.Context(), 1000)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.playDay(days[4])
+	requireText(t, w.summary().Quality, "% accuracy on the photographs", "from 209 random answers")
+
+	// One answer stands for 50 of the 262 photographs, so chance alone moves the figure by about 10 points either way.
+	w.playDay(days[5])
+
+	if interval := w.summary().Figure.Interval; interval[1]-interval[0] < 0.2 {
+		t.Errorf("the interval is %v", interval)
+	}
+}
+
 func TestOnlyAHelpfulTeacherGivesGuesses(t *testing.T) {
 	for teacherErrors, want := range map[float64]string{0.05: "are on. It leads production by", 0.7: "are off"} {
-		days := steadyDays(10, 0.35)
+		days := steadyDays(14, 0.35)
 		for i := range days {
 			days[i].teacherErrors = teacherErrors
+			days[i].ask = 20
 		}
 
 		summary := playDays(t, 1, days).summary()
 
 		requireText(t, summary.Teacher, want)
+		if strings.Contains(summary.Teacher, "backbone") != (teacherErrors < 0.5) {
+			t.Errorf("a lead of 30 points, and only that, shows a weak backbone: %s", summary.Teacher)
+		}
 		model := summary.Last.Model
-		if wantGuesses := 10*50 + 9*latePhotos - model.Labels; (model.Guesses == wantGuesses) != (teacherErrors < 0.5) {
+		if wantGuesses := 14*50 + 13*latePhotos - model.Labels; (model.Guesses == wantGuesses) != (teacherErrors < 0.5) {
 			t.Errorf("with a teacher's errors of %v, the model is %+v", teacherErrors, model)
 		}
 	}
 }
 
 func TestTestImagesAndErasedPhotographsAreNeitherAskedForNorTrainedOnC35(t *testing.T) {
-	days := steadyDays(4, 0.35)
+	days := steadyDays(4, 0.6)
 	w := newWorld(t, 1)
 	w.testImages = lists.Set(lists.Tabulate(100, func(i int) int { return 2 * i }))
 	for _, d := range days[:3] {
@@ -215,7 +240,7 @@ func TestTestImagesAndErasedPhotographsAreNeitherAskedForNorTrainedOnC35(t *test
 		w.playDay(d)
 	}
 
-	w.erased = lists.Set(lists.Indices(100))
+	w.erased = lists.Set(lists.Indices(100)[50:])
 	w.firstTrained = map[int]string{}
 	days[3].teacherErrors = 0.05
 	w.playDay(days[3])

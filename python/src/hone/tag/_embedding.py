@@ -18,9 +18,10 @@ BATCH = 16
 
 
 def embed(encoder: Encoder, images: Mapping[str, str], folder: Path) -> None:
-    """Writes a file of little-endian float32 values for each image. ``images`` has the images' paths by those files' names.
+    """Writes a file of little-endian float32 values for each image.
 
-    An unreadable image gets an empty file, so that it is not tried again.
+    ``images`` has the images' paths by those files' names. An unreadable image gets an empty file, so that it is not
+    tried again.
     """
     names = list(images)
     peak = brightest(Path(path).read_bytes() for path in images.values())
