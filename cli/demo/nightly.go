@@ -23,8 +23,8 @@ type calendar struct {
 }
 
 var (
-	fullCalendar  = calendar{Nights: 21, Winter: 6, Fault: 10, Backlight: 15}
-	quickCalendar = calendar{Nights: 7, Winter: 8, Fault: 2, Backlight: 5}
+	fullCalendar  = calendar{Nights: 21, Backlight: 5, Fault: 10, Winter: 15}
+	quickCalendar = calendar{Nights: 7, Fault: 2, Backlight: 5, Winter: 8}
 )
 
 const (

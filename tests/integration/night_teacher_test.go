@@ -106,7 +106,7 @@ func TestATeachersGuessesTrainTheModelButAreNoLabelsC35(t *testing.T) {
 	// The server knows only people's labels, and no results on them.
 	stdout, _ = p.hone(cmdutil.ExitOK, "sql", "SELECT count(*) || ' labels' FROM labels")
 	requireOutput(t, stdout, fmt.Sprint(model.Labels, " labels"))
-	stdout, _ = p.hone(cmdutil.ExitOK, "sql", "SELECT count(DISTINCT eval_set) || ' set' FROM outcomes")
+	stdout, _ = p.hone(cmdutil.ExitOK, "sql", "SELECT count(DISTINCT eval_set) || ' set' FROM \"c-nightly\".outcomes")
 	requireOutput(t, stdout, "1 set")
 
 	erased, _ := os.ReadFile(filepath.Join(p.dir, "camera", dayOfNight(1), "1.png"))

@@ -132,6 +132,7 @@ var commandRoutes = map[string][]string{
 	"night":                 {"GET /v1/loops", "GET /v1/loops/{name}", "POST /v1/loops/{name}"},
 	"model promote":         {"POST /v1/loops/{name}"},
 	"model rollback":        {"POST /v1/loops/{name}"},
+	"model audit":           {"POST /v1/spaces/{name}/label-requests"},
 	"model hold":            {"POST /v1/loops/{name}"},
 	"model release":         {"POST /v1/loops/{name}"},
 	"alert list":            {"GET /v1/alerts"},

@@ -155,7 +155,7 @@ func (s *Standing) describeTeacher() string {
 		return "There is none. To learn from the unlabelled photographs, add encoder: facebook/dinov2-small under nightly."
 	}
 
-	text := fmt.Sprintf("Its guesses (%s) are off, until it does better than production.", t.Encoder)
+	text := fmt.Sprintf("Its guesses (%s) are off, until it is clearly better than production.", t.Encoder)
 	if t.IsOn {
 		text = fmt.Sprintf("Its guesses (%s) are on.", t.Encoder)
 	}
