@@ -73,7 +73,8 @@ func (c *copies) WithoutTestImages(ctx context.Context, photographs []*plan.Phot
 	if c.tests == nil {
 		c.tests = checks.NewTestImages(ctx, c.ws.Project, c.ws.Sources.TrainingPaths())
 		c.used = testResults{Tests: c.ws.EvaluationDigest(), IsTest: map[string]bool{}}
-		if c.ws.ReadState(path, &c.stored) != nil || c.stored.Tests != c.used.Tests { // the results only save time
+		err := c.ws.ReadState(path, &c.stored)
+		if err != nil || c.stored.Tests != c.used.Tests { // the results only save time
 			c.stored = testResults{}
 		}
 	}

@@ -149,8 +149,8 @@ func (t *training) guess(
 	if order.OnBeliefs == nil {
 		return nil, nil
 	}
-	lessons := &teaching{session: t.session, data: data, own: own, answers: order.Labels, unlabelled: order.Unlabelled}
-	beliefs, err := lessons.believe(ctx)
+	examples := &teacherData{session: t.session, data: data, own: own, answers: order.Labels, unlabelled: order.Unlabelled}
+	beliefs, err := examples.believe(ctx)
 	if err != nil {
 		return nil, err
 	}

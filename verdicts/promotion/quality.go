@@ -2,7 +2,6 @@ package promotion
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"hone/api"
@@ -48,17 +47,18 @@ func (s *Standing) fall() (earlier, now *api.ModelFigure) {
 	figures := datedFigures(s.LastDecided())
 	now = &figures[len(figures)-1]
 
-	for _, n := range slices.Backward(s.Nights) {
-		figures = datedFigures(n)
-		if len(figures) == 0 || figures[0].LastDay >= now.FirstDay {
-			continue
-		}
-		if earlier = &figures[0]; earlier.Interval != nil && now.Interval != nil && now.Interval[1] < earlier.Interval[0] {
-			return earlier, now
-		}
-		break
+	before := last(lists.Filter(s.Nights, func(n *api.Night) bool {
+		own := datedFigures(n)
+		return len(own) > 0 && own[0].LastDay < now.FirstDay
+	}))
+	if before == nil {
+		return nil, nil
 	}
-	return nil, nil
+	earlier = &datedFigures(before)[0]
+	if earlier.Interval == nil || now.Interval == nil || now.Interval[1] >= earlier.Interval[0] {
+		return nil, nil
+	}
+	return earlier, now
 }
 
 // DescribeFigure returns a figure with its interval and its examples.

@@ -34,8 +34,18 @@ type Role struct {
 // Roles has the predecessor and the refused model. A predecessor is tested on every night, and so needs stronger
 // evidence.
 var Roles = []Role{
-	{func(p *Photograph) *Prediction { return &p.Predecessor }, api.LoopRollback, 0.005, 0.15},
-	{func(p *Photograph) *Prediction { return &p.Refused }, api.LoopPromote, 0.025, 0.05},
+	{
+		PredictionOf: func(p *Photograph) *Prediction { return &p.Predecessor },
+		action:       api.LoopRollback,
+		alpha:        0.005,
+		minLead:      0.15,
+	},
+	{
+		PredictionOf: func(p *Photograph) *Prediction { return &p.Refused },
+		action:       api.LoopPromote,
+		alpha:        0.025,
+		minLead:      0.05,
+	},
 }
 
 // candidates returns the nights whose models may have a role, the newest last.

@@ -23,12 +23,12 @@ const (
 // Witnesses returns the newest photographs that production has taken for each class. If tonight's model has trained on
 // guesses, the teacher must agree. An action accepts a model's losses, so only the models since then count.
 func (h *History) Witnesses(tonight *api.Night, log Log) Log {
-	counts := lists.Set(lists.Map(h.Standing.Unchosen(), func(n *api.Night) string { return n.Model.Name }))
+	isCounted := lists.Set(lists.Map(h.Standing.Unchosen(), func(n *api.Night) string { return n.Model.Name }))
 	hasGuesses := tonight.Teacher != nil && tonight.Teacher.IsOn
 	taken := map[string]int{}
 	return lists.Filter(log.recent(tonight.Day), func(p *Photograph) bool {
 		class := p.Production.Class
-		if class == "" || !counts[p.Production.Model] || p.Answer != nil || (hasGuesses && !isSameClass(class, p.Guess)) {
+		if class == "" || !isCounted[p.Production.Model] || p.Answer != nil || (hasGuesses && !isSameClass(class, p.Guess)) {
 			return false
 		}
 		taken[class]++
