@@ -24,7 +24,7 @@ type calendar struct {
 
 var (
 	fullCalendar  = calendar{Nights: 21, Backlight: 5, Fault: 10, Winter: 15}
-	quickCalendar = calendar{Nights: 7, Fault: 2, Backlight: 5, Winter: 8}
+	quickCalendar = calendar{Nights: 8, Fault: 2, Backlight: 5, Winter: 9}
 )
 
 const (
