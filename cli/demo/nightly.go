@@ -30,6 +30,7 @@ var (
 const (
 	dailyPhotographs = 120
 	testPhotographs  = 300
+	auditLabels      = 40
 )
 
 // nightlyDemo plays a project through the commands hone run and hone night, on the demo's server and workers.
@@ -60,7 +61,7 @@ func (d *demo) playNights(ctx context.Context) (err error) {
 	}
 
 	n.story.result.Elapsed = d.elapsedSeconds()
-	fmt.Fprintf(n.story.out, "\nThe %d nights have asked for %d labels.\n", d.calendar.Nights, n.story.result.Labels)
+	fmt.Fprintf(n.story.out, "\nThe %d nights have asked for %d labels, besides the audit.\n", d.calendar.Nights, n.story.result.Labels)
 	fmt.Fprintf(n.story.out, "The model in production, and every night: %s\n", n.story.result.URL)
 	return d.printResult(n.story.result)
 }
@@ -131,8 +132,21 @@ func (n *nightlyDemo) playNight(ctx context.Context, number int) error {
 		return err
 	}
 
-	labelErr := n.world.label(filepath.Join(n.project, "hone-results", "to-label"))
-	return errors.Join(labelErr, n.story.afterNight(ctx, &result.Night), n.measure(number))
+	if err := errors.Join(n.story.afterNight(ctx, &result.Night), n.measure(number), n.audit(ctx, number)); err != nil {
+		return err
+	}
+	return n.world.label(filepath.Join(n.project, "hone-results", "to-label"))
+}
+
+// audit asks for random labels on the second day of the backlight. The model is sure of its wrong classes there, so the
+// doubtful photographs would take longer to show them.
+func (n *nightlyDemo) audit(ctx context.Context, night int) error {
+	if night != n.calendar.Backlight+1 {
+		return nil
+	}
+	n.story.print(night, fmt.Sprintf("Simulation: a person asks for an audit of %d random labels.", auditLabels))
+	_, err := n.hone(ctx, "model", "audit", fmt.Sprint(auditLabels))
+	return err
 }
 
 // measure compares the model in production with that of the launch, once a week and on the last night.
