@@ -73,7 +73,7 @@ type Challenger struct {
 
 // NightTeacher describes the regression that guesses the classes of unlabelled photographs.
 type NightTeacher struct {
-	Encoder string `json:"encoder,omitempty" doc:"The key encoder, or the words edge descriptor. Omitted if there is no teacher, because the photographs need an encoder"`
+	Encoder string `json:"encoder,omitempty" doc:"The key encoder, or: edge descriptor. Omitted if there is no teacher"`
 	IsOn    bool   `json:"on" doc:"The night's model has trained on its guesses"`
 	Lead    *Lead  `json:"lead,omitempty" doc:"Omitted while there are too few answers"`
 }

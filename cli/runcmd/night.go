@@ -28,9 +28,9 @@ func NightCommand() *cli.Command {
 		Usage:     "generate samples, train tonight's model, and promote or refuse it",
 		ArgsUsage: "[DIR]",
 		Description: `Plays one night of the project in DIR, which needs the key nightly. It imports the new photographs,
-generates samples like them, trains a model, tests its file with the command predict, and promotes it
-unless it is significantly worse. It then asks for a few labels, and exits. DIR/hone-results/production has
-the promoted model. See docs/nightly.md.
+generates samples like them, and trains a model on the samples, the labels and a teacher's guesses. It
+tests the model's file with the command predict, and promotes the model unless it is worse. It then asks
+for a few labels, and exits. DIR/hone-results/production has the promoted model. See docs/nightly.md.
 
 A refused model is no error. After a failure, production keeps its model, and the same command continues
 the night. A finished night is not repeated.

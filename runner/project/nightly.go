@@ -19,7 +19,7 @@ type NightlyKey struct {
 	Photographs string `json:"photographs" example:"/srv/camera" doc:"The camera's folder. It may have a folder for each day."`
 	Samples     uint64 `json:"samples" default:"200" doc:"The new samples of each night."`
 	Ask         int    `json:"ask" default:"5" doc:"The labels that a night asks for, on average. 0 asks for none."`
-	Encoder     string `json:"encoder" example:"facebook/dinov2-small" doc:"A pretrained image encoder, by its Hugging Face name or its folder, with which a teacher guesses the classes of unlabelled photographs. It needs PyTorch."`
+	Encoder     string `json:"encoder" example:"facebook/dinov2-small" doc:"The teacher's image encoder: a Hugging Face name or a folder."`
 	Model       string `json:"model" example:"best.pt" doc:"The file or folder in {results} that production needs."`
 	Keep        int    `json:"keep" default:"90" doc:"The number of nights whose samples are trained on."`
 	Approve     bool   `json:"approve" default:"false" doc:"Promotes a model only once a person has approved it."`

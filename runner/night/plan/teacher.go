@@ -11,8 +11,8 @@ import (
 // This file decides whether tonight's model is trained on the teacher's guesses.
 
 const (
-	// MaxSmallSide is the side up to which photographs are small crops, for which a teacher needs no encoder.
-	MaxSmallSide = 96
+	// maxSmallSide is the side up to which photographs are small crops, for which a teacher needs no encoder.
+	maxSmallSide = 96
 	// The guard counts the newest guardAnswers answers.
 	guardAnswers = 100
 )
@@ -20,7 +20,7 @@ const (
 // AreSmall reports whether most of the photographs that have been fetched are small crops.
 func AreSmall(photographs []*Photograph) bool {
 	fetched := lists.Filter(photographs, func(p *Photograph) bool { return p.Side > 0 })
-	return 2*lists.Count(fetched, func(p *Photograph) bool { return p.Side <= MaxSmallSide }) > len(fetched)
+	return 2*lists.Count(fetched, func(p *Photograph) bool { return p.Side <= maxSmallSide }) > len(fetched)
 }
 
 // Beliefs are the teacher's results for unlabelled photographs.
