@@ -65,6 +65,7 @@ type Deletion struct {
 	Rows        int64    `json:"rows" doc:"The deleted outcomes, scores, observations and examples of label requests"`
 	Labels      int64    `json:"labels,omitempty" doc:"The examples that lose a person's label, with its history"`
 	Models      []string `json:"models,omitempty" example:"detector@7" doc:"The model versions that lose rows, or their seal"`
+	Trained     []string `json:"trained_models,omitempty" doc:"For an erasure: the model versions that were, or may have been, trained on the samples"`
 	Evidence    int      `json:"evidence,omitempty" doc:"The evidence objects that counted those model versions and are deleted too. Their rounds cannot be recomputed"`
 	Count       int64    `json:"count" doc:"The sum of dataset versions, samples, rows and labels; see expect"`
 	Purged      bool     `json:"purged" doc:"Whether a garbage collection has completed since"`

@@ -1,6 +1,9 @@
 package api
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
 
 // The states of a [Night].
 const (
@@ -30,6 +33,8 @@ type Night struct {
 	State  string `json:"state" enum:"running,failed,promoted,refused,waiting" doc:"waiting: a person must promote the model"`
 	Reason string `json:"reason,omitempty" doc:"Why the night has that state, as a clause"`
 	Edit   string `json:"edit,omitempty" doc:"A file of the project that has changed since the previous night"`
+	// Replays is part of the model's version, because the results of an earlier model stay sealed.
+	Replays int `json:"replays,omitempty" minimum:"0" doc:"How often a person has had the night played again after its decision"`
 
 	Photographs *NightPhotographs `json:"photographs,omitempty" doc:"Omitted if the loop has no folder of photographs"`
 	Round       string            `json:"round,omitempty" example:"signs-nightly-1@7" doc:"The dataset version with the night's samples"`
@@ -43,6 +48,14 @@ type Night struct {
 	Cost            Cost    `json:"cost,omitzero" required:"false" doc:"The cost of generating them"`
 	TrainingSeconds float64 `json:"training_seconds,omitempty"`
 	Seconds         float64 `json:"seconds,omitempty" doc:"The elapsed time of all attempts that were not killed"`
+}
+
+// Version returns the version of the night's model, such as 2026-12-01, or 2026-12-01.2 for that of the first replay.
+func (n *Night) Version() string {
+	if n.Replays == 0 {
+		return n.Day
+	}
+	return fmt.Sprintf("%s.%d", n.Day, n.Replays+1)
 }
 
 // NightPhotographs says what a night did with the camera's photographs.
@@ -87,6 +100,9 @@ type NightModel struct {
 	Samples   int      `json:"samples"`
 	Labels    int      `json:"labels" doc:"The labelled real examples among its training data"`
 	Guesses   int      `json:"guesses,omitempty" doc:"The unlabelled photographs among its training data, under the teacher's classes"`
+
+	Companions  map[string]string `json:"companions,omitempty" doc:"The digests of the further files that belong to a model file, by name"`
+	StartedFrom string            `json:"started_from,omitempty" doc:"The model that the training command has got as {production}"`
 }
 
 // ModelFigure is a model's result on one evaluation set, or that of the models in production on some days' photographs.

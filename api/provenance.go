@@ -65,7 +65,7 @@ type Made struct {
 	Withdrawn   string   `json:"withdrawn,omitempty" doc:"For an imported sample that was withdrawn: the reasons given for withdrawals from its dataset. Also set for a reviewed sample that was withdrawn"`
 	Expired     bool     `json:"expired,omitempty" doc:"Whether its campaign's keep_rounds has made its bytes unreadable"`
 	Datasets    []string `json:"datasets,omitempty" doc:"The dataset versions that contain it"`
-	Models      []string `json:"models,omitempty" doc:"The model versions trained on one of those datasets, as reported by their training jobs"`
+	Models      []string `json:"models,omitempty" doc:"The model versions trained on one of those datasets, or possibly on a guess for the sample"`
 	NamedAfter  []string `json:"named_after,omitempty" doc:"Model versions with no recorded training data whose name refers to one of those datasets, as detector@loop.3 does to loop@3"`
 
 	Assets []string `json:"assets,omitempty" example:"item=bottles/green" doc:"The asset that each factor drew"`

@@ -139,12 +139,11 @@ func TestProductionHasOnlyAWholeRecordedModelC51(t *testing.T) {
 		day := fmt.Sprintf("2025-03-%02d", number)
 		writeFiles(t, results.OfNight(day), map[string]string{"saved/config": day, "epoch-9": day})
 		_ = os.Symlink("../epoch-9", filepath.Join(results.OfNight(day), "saved/weights"))
-		path, err := results.FindModel(day, "sav*/")
-		digest, digestErr := files.Digest(path)
-		if err != nil || digestErr != nil {
-			t.Fatal(err, digestErr)
+		model, err := results.FindModel(day, "sav*/")
+		if err != nil {
+			t.Fatal(err)
 		}
-		night := &api.Night{Day: day, Number: number, State: api.NightPromoted, Model: &api.NightModel{Path: path, SHA256: digest}}
+		night := &api.Night{Day: day, Number: number, State: api.NightPromoted, Model: model}
 		entries = append(entries, api.LoopEntry{Night: night})
 		if err := results.SaveClasses(day, files.Classes{Trained: map[int]string{0: day}}); err != nil {
 			t.Fatal(err)

@@ -96,6 +96,7 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 		Hooks:     replica.Hooks{PeerAPI: p.secure.others()},
 
 		RestartsOften: o.Project,
+		TrustsClock:   o.Project,
 	})
 	if err != nil {
 		return err

@@ -132,6 +132,9 @@ func writeDeletion(w io.Writer, d *api.Deletion) {
 		"of models", abridged(d.Models),
 		"labels", humanize.Optional("%d that people have given", d.Labels),
 		"evidence", evidence)
+	if len(d.Trained) > 0 {
+		fmt.Fprintf(w, "These models were, or may have been, trained on the samples, and are not changed: %s.\n", abridged(d.Trained))
+	}
 	if d.DryRun && d.Labels > 0 {
 		fmt.Fprintln(w, "To save the labels first: hone label export --finished FILE")
 	}

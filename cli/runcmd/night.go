@@ -16,6 +16,7 @@ import (
 	"hone/internal/humanize"
 	"hone/runner/generation/embedded"
 	"hone/runner/night"
+	"hone/runner/night/plan"
 	"hone/runner/workspace"
 	"hone/spec/usage"
 	"hone/verdicts/promotion"
@@ -33,7 +34,7 @@ tests the model's file with the command predict, and promotes the model unless i
 for a few labels, and exits. DIR/hone-results/production has the promoted model. See docs/nightly.md.
 
 A refused model is no error. After a failure, production keeps its model, and the same command continues
-the night. A finished night is not repeated.
+the night. A finished night is repeated only with --again.
 
 Examples:
    hone night --check
@@ -41,6 +42,8 @@ Examples:
    hone night --date 2026-12-01`,
 		Flags: []cli.Flag{
 			flags.OptionalString("date", "play the night of `DAY`, with the photographs up to that day", "today"),
+			flags.Bool("again", "after a repair, train the last night's model again, unless it has been in production"),
+			flags.Bool("take-over", "go on although the server's history is not that of hone-results"),
 			flags.Bool("check", "try a night on a few samples and a temporary server, and keep nothing"),
 			flags.OptionalString("listen", "serve HTTP on `HOST:PORT`", embedded.DefaultAddress+", or a free port"),
 			projectServerFlag(),
@@ -66,7 +69,8 @@ func projectOptions(c *cli.Context) workspace.Options {
 
 func playNight(c *cli.Context) error {
 	today := time.Now().Format(time.DateOnly)
-	options := night.Options{Options: projectOptions(c), Day: today, Check: c.Bool("check")}
+	options := night.Options{Options: projectOptions(c), Check: c.Bool("check")}
+	options.Turn = plan.Turn{Day: today, Again: c.Bool("again"), TakeOver: c.Bool("take-over")}
 	options.Dir = c.Args().First()
 	options.Listen = c.String("listen")
 	if c.IsSet("date") {

@@ -24,6 +24,8 @@ const clockTolerance = 5 * time.Minute
 type clock struct {
 	// wall is the wall clock. Elapsed time is measured with the monotonic clock.
 	wall func() time.Time
+	// isTrusted is [Options].TrustsClock.
+	isTrusted bool
 
 	mu sync.Mutex
 	// entryTime is the last entry's time in Unix microseconds, or 0 if there is none; appliedAt is when this node
@@ -61,7 +63,7 @@ func (c *clock) read() (time.Time, error) {
 	defer c.mu.Unlock()
 
 	now := c.wall()
-	if c.entryTime == 0 {
+	if c.entryTime == 0 || c.isTrusted {
 		return now, nil
 	}
 

@@ -124,3 +124,17 @@ func TestClockOfMachineThatSlept(t *testing.T) {
 		t.Error("the machine has slept for 8 hours, and its clock has gone on by 16")
 	}
 }
+
+func TestATrustedClockMayStepC24(t *testing.T) {
+	now := time.Now()
+	c := newClock(func() time.Time { return now })
+	c.observe(now.AddDate(1, 0, 0).UnixMicro(), false)
+	if _, err := c.read(); err == nil {
+		t.Fatal("a clock that is a year behind the log is accepted")
+	}
+
+	c.isTrusted = true
+	if _, err := c.read(); err != nil {
+		t.Error(err)
+	}
+}

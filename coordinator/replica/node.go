@@ -42,6 +42,8 @@ type Options struct {
 	// RestartsOften makes the node take a snapshot after it has replayed many entries. It may never run for long enough
 	// to take a regular one.
 	RestartsOften bool
+	// TrustsClock accepts every step of the clock, for a node that has no operator to confirm it (C24).
+	TrustsClock bool
 	// Peers configures the Raft transport; nil for a standalone node.
 	Peers *Peers
 	// URL is the base of this node's HTTP API. Clients are redirected there while it is the leader.
@@ -158,6 +160,7 @@ func New(o Options) (*Node, error) {
 		started:       make(chan struct{}),
 		stopped:       make(chan struct{}),
 	}
+	n.clock.isTrusted = o.TrustsClock
 
 	// Create the directories durably, and then read or create the node's identity.
 	logDir := filepath.Join(o.Dir, "log")

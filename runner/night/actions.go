@@ -10,24 +10,27 @@ import (
 	"hone/runner/workspace"
 )
 
-// This file has the commands that a person runs between two nights.
+// This file has the commands with which a person overrules or audits a loop.
 
 // openByDay opens a project's loop for a person's command.
-func openByDay(ctx context.Context, options workspace.Options, use func(context.Context, *session, *steps.Loop) error) error {
+func openByDay(
+	ctx context.Context, options workspace.Options, purpose workspace.Purpose, use func(context.Context, *session, *steps.Loop) error,
+) error {
 	options.Listen = embedded.AnyFreePort
 	opening, err := readProject(ctx, options)
 	if err != nil {
 		return err
 	}
+	opening.Purpose = purpose
 	return open(ctx, opening, "" /* day */, use)
 }
 
-// Act takes a person's action on the model in production, and calls show. day names the night whose model
-// api.LoopPromote promotes.
+// Act takes a person's action on the model in production, and calls show. It works while a night runs. day names the night
+// whose model api.LoopPromote promotes.
 func Act(
 	ctx context.Context, options workspace.Options, action, day string, by api.Steer, show func(*api.LoopSummary) error,
 ) error {
-	return openByDay(ctx, options, func(ctx context.Context, s *session, l *steps.Loop) error {
+	return openByDay(ctx, options, workspace.ForAction, func(ctx context.Context, s *session, l *steps.Loop) error {
 		actErr := l.Act(ctx, action, day, by)
 		summary, err := summarise(ctx, s.ws, l.History) // a failed deployment has an alert too
 		if err := errors.Join(actErr, err); err != nil {
@@ -46,7 +49,7 @@ type Audited struct {
 
 // Audit asks for the labels of up to count random recent photographs, and calls show.
 func Audit(ctx context.Context, options workspace.Options, count int, show func(*Audited) error) error {
-	return openByDay(ctx, options, func(ctx context.Context, s *session, l *steps.Loop) error {
+	return openByDay(ctx, options, workspace.ForLoop, func(ctx context.Context, s *session, l *steps.Loop) error {
 		if !l.Settings.IsClassifier {
 			return s.ws.KeyErrorf("an audit measures a classifier, which needs format: imagefolder, predict, " +
 				"and photographs under nightly")

@@ -11,13 +11,9 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop"
-	"hone/loop/space"
-	"hone/loop/statistics"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
-	"hone/runner/project"
 	"hone/runner/training/trainer"
 	"hone/runner/workspace"
 	"hone/verdicts"
@@ -154,64 +150,13 @@ func (e *evaluator) IsTrainedOn(ctx context.Context, night *api.Night, evalSet s
 		return false, err
 	}
 	copied, err := workspace.QueryRows[string](ctx, e.ws, status.Sequence, func(string) string {
-		return queries.Text("overlapping_sets", e.name, night.Day)
+		return queries.Text("overlapping_sets", e.name, night.Version())
 	})
 	return slices.Contains(copied, humanize.Unversioned(evalSet)), err
 }
 
-// Figures matches a set without a version with any version.
 func (e *evaluator) Figures(ctx context.Context, night *api.Night, evalSet string) ([]api.ModelFigure, error) {
-	status, err := e.ws.Client.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	model := api.Model{ModelLine: e.name, Version: night.Day, Sequence: status.Sequence}
-	for _, metric := range headlineMetrics(e.ws.Project) {
-		rows, err := e.ws.SetFigures(ctx, model, metric.Name)
-		if err != nil {
-			return nil, err
-		}
-		row, found := lists.First(rows, func(row workspace.SetFigure) bool {
-			return row.Value != nil && (evalSet == row.EvalSet || evalSet == humanize.Unversioned(row.EvalSet))
-		})
-		if found {
-			return []api.ModelFigure{newFigure(night.Model.Name, metric, row)}, nil
-		}
-	}
-	return nil, nil
-}
-
-// headlineMetrics returns the metrics that may give a figure, in order of preference.
-func headlineMetrics(p *project.Project) []space.Metric {
-	metrics := slices.Concat([]space.Metric{{Name: space.CriterionCorrect}}, p.ReportedMetrics())
-	if task := space.VerdictTask(&p.Space); task != nil && task.Verdict.Metric != space.CriterionCorrect {
-		criterion, _ := lists.First(metrics, func(m space.Metric) bool { return m.Name == task.Verdict.Metric })
-		if task.Verdict.Metric == loop.MetricLoss {
-			criterion = space.Metric{Name: loop.MetricLoss, Better: space.Lower}
-		}
-		if criterion.Name != "" {
-			metrics = slices.Insert(metrics, 0, criterion)
-		}
-	}
-	return metrics
-}
-
-func newFigure(model string, metric space.Metric, row workspace.SetFigure) api.ModelFigure {
-	figure := api.ModelFigure{
-		Model:    model,
-		EvalSet:  row.EvalSet,
-		Value:    *row.Value,
-		Examples: row.Examples,
-	}
-	if metric.Name != space.CriterionCorrect {
-		figure.Metric = metric.Name
-		figure.LowerIsBetter = metric.Better == space.Lower
-	} else if examples := float64(row.Examples); examples > 0 {
-		lower, upper := statistics.Wilson(figure.Value*examples, examples)
-		figure.Interval = &[2]float64{lower, upper}
-	}
-	return figure
+	return figuresOf(ctx, e.ws, api.Model{ModelLine: e.name, Version: night.Version()}, evalSet)
 }
 
 func (e *evaluator) Compare(ctx context.Context, models [2]string, scope verdicts.Scope) (*verdicts.Gate, error) {

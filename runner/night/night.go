@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/filetree"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/night/files"
@@ -23,8 +24,8 @@ import (
 // Options say which night is played.
 type Options struct {
 	workspace.Options
-	// Day is a date such as 2026-12-01.
-	Day string
+	// Turn has a date such as 2026-12-01.
+	plan.Turn
 	// Check plays the night on a few samples and a temporary server, and keeps nothing.
 	Check bool
 }
@@ -72,7 +73,7 @@ func Play(ctx context.Context, options Options, show func(*Result) error) error 
 			s.notef("The check does not run on_promotion.")
 			l.Settings.HasOnPromotion = false
 		}
-		return play(ctx, s, l, show)
+		return play(ctx, s, l, options.Turn, show)
 	})
 }
 
@@ -98,9 +99,18 @@ func openLog(opening *workspace.Request, day string) (*os.File, error) {
 	return log, err
 }
 
-func play(ctx context.Context, s *session, l *steps.Loop, show func(*Result) error) error {
-	isRepeated := l.History.IsDecided(s.day)
-	playErr := l.Play(ctx, s.day)
+func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show func(*Result) error) error {
+	limit := s.ws.Nightly.Timeout
+	tooLong := s.ws.KeyErrorf("nightly: timeout: the night was stopped after %s; raise this key if it needs longer",
+		humanize.Seconds(limit.Seconds()))
+	limited, cancel := context.WithTimeoutCause(ctx, limit, tooLong)
+	defer cancel()
+
+	isRepeated := l.History.IsDecided(s.day) && !turn.Again
+	playErr := l.Play(limited, turn)
+	if refusal, isRefused := errors.AsType[steps.Refusal](playErr); isRefused {
+		return refusal.Cause
+	}
 	for _, e := range l.History.Entries {
 		if e.IsAutomatic && e.At == "" { // the server sets the time of earlier commands' entries
 			s.notef("Before the training, the loop has put %s into production, because %s.", e.Model, e.Reason)
@@ -109,11 +119,11 @@ func play(ctx context.Context, s *session, l *steps.Loop, show func(*Result) err
 	if failure, hasFailed := errors.AsType[*steps.Failure](playErr); hasFailed {
 		return explainFailure(ctx, s, l.History, failure)
 	}
-	if !l.History.IsDecided(s.day) { // the night has not begun
-		return playErr
-	}
 
-	night := l.History.NightOn(s.day)
+	night := l.History.Standing.NightOn(s.day)
+	if night.State == api.NightRefused && night == l.History.Standing.Last() && !s.isCheck {
+		s.notef("To train again after a repair: hone night --date %s --again", s.day)
+	}
 	if !isRepeated && playErr == nil {
 		tidy(ctx, s, l.History)
 	}

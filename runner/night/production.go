@@ -6,6 +6,7 @@ import (
 
 	"hone/api"
 	"hone/runner/night/files"
+	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 )
 
@@ -31,6 +32,12 @@ func (p *production) Model(night *api.Night) (steps.Model, error) {
 	}
 	return steps.Model{Night: night, Classes: classes.Trained}, err
 }
+
+func (p *production) Inspect(nights []*api.Night, isOwnHistory bool) (plan.Results, error) {
+	return p.results.Inspect(nights, isOwnHistory), nil
+}
+
+func (p *production) Accept() error { return p.results.Accept() }
 
 func (p *production) Keep(night *api.Night) error { return p.results.Keep(night) }
 

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"hone/internal/filetree"
 	"hone/runner/night/plan"
 	"hone/runner/project"
 	"hone/runner/project/history"
@@ -44,6 +45,14 @@ func (p *projectCopy) Identify() (runner, edit string, _ error) {
 		edit = p.ws.Sources.FirstChangedFile(p.state.Files)
 	}
 	return p.state.Runner, edit, project.WriteState(p.stateFile(), p.state)
+}
+
+// Forget keeps the record of the files in to-label, which people may have sorted.
+func (p *projectCopy) Forget() error {
+	return filetree.Prune(p.stateDir, func(name string) bool {
+		path := filepath.Join(p.stateDir, name)
+		return path == p.stateFile() || path == p.sorting().StateFile
+	})
 }
 
 func (p *projectCopy) SetUp(ctx context.Context) error {

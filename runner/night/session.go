@@ -80,7 +80,8 @@ func open(
 	ctx context.Context, opening workspace.Request, day string, use func(context.Context, *session, *steps.Loop) error,
 ) (err error) {
 	isCheck := opening.Purpose == workspace.ForCheck
-	if !isCheck {
+	needsLock := opening.Purpose != workspace.ForAction || opening.Connection.IsEmbedded()
+	if !isCheck && needsLock {
 		workspace.AwaitReaders(ctx)
 	}
 	if !isCheck && opening.Connection.IsEmbedded() {

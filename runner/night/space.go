@@ -51,6 +51,13 @@ func (g *generator) FindLaunch(ctx context.Context) (launch steps.Launch, _ erro
 	launch.Datasets = []string{round}
 	if newest, found := lists.First(models, func(m api.Model) bool { return m.Version == fmt.Sprint(arm.Round) }); found {
 		launch.Datasets = trainer.DatasetsOf(newest)
+		figures, err := figuresOf(ctx, g.ws, newest, g.ws.VerdictSet())
+		if err != nil {
+			return launch, err
+		}
+		if len(figures) > 0 {
+			launch.Figure = &figures[0]
+		}
 	}
 	if verdicts.IsPlaceholder(arm.Membership) { // its campaign has generated no data
 		return launch, nil

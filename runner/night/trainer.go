@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -12,14 +11,15 @@ import (
 	"hone/dataio/export"
 	"hone/dataio/labelled"
 	"hone/gate"
+	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/rescue"
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/keytag"
+	"hone/program/placeholder"
 	"hone/runner/generation/request"
-	"hone/runner/night/files"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 	"hone/runner/project"
@@ -37,7 +37,7 @@ type training struct {
 
 func (t *training) IsSealed(ctx context.Context, night *api.Night) (bool, error) {
 	models, err := t.ws.Trainer.SealedModels(ctx, t.name)
-	return slices.ContainsFunc(models, func(m api.Model) bool { return m.Version == night.Day }), err
+	return slices.ContainsFunc(models, func(m api.Model) bool { return m.Version == night.Version() }), err
 }
 
 func (t *training) Train(ctx context.Context, order *steps.Training) error {
@@ -59,7 +59,7 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 	call := &trainer.Night{
 		Dir:        dir,
 		Number:     night.Number,
-		Version:    night.Day,
+		Version:    night.Version(),
 		Dataset:    night.Round,
 		Further:    further,
 		Answers:    answers,
@@ -70,6 +70,19 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 	if t.fixed.examples != nil {
 		call.MeasuredSet = t.fixed.name
 	}
+	startedFrom := ""
+	if order.Production != nil && placeholder.Parse(t.ws.Train).Passes("production") {
+		lent := filepath.Join(filepath.Dir(dir), "start")
+		defer filetree.RemoveAll(lent) //nolint:errcheck // the next night replaces what is left
+		call.Production, err = t.results.Lend(order.Production, lent)
+		if err != nil {
+			t.ws.Warnf("{production} is empty tonight: %v.", err)
+			call.Production = ""
+		} else {
+			startedFrom = order.Production.Model.Name
+		}
+	}
+
 	var guesses []export.Guess
 	var teacherErr error // the trainer would report it as an error of the export
 	call.Guess = func(data *export.Folder) ([]export.Guess, error) {
@@ -82,6 +95,7 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 			return 0, err
 		}
 		model.Guesses = len(guesses)
+		model.StartedFrom = startedFrom
 		return order.OnTrained(model, data.Classes, t.ws.Trainer.Elapsed())
 	}
 	t.ws.Trainer.CheckData = func(ctx context.Context, line string, _ int, folder *export.Folder) error {
@@ -91,7 +105,8 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 	// A finished command is not repeated, unless the training or its data have changed.
 	job := t.ws.NewJob(t.name, arms.Hone, 0)
 	job.Server = t.ws.ServerURL
-	job.History = project.DigestOfValues(t.ws.Sources.TrainingInputs(), night.Round, further, answers, t.ws.Nightly.Encoder)[:8]
+	inputs := t.ws.Sources.TrainingInputs()
+	job.History = project.DigestOfValues(inputs, night.Round, further, answers, t.ws.Nightly.Encoder, startedFrom)[:8]
 	run := func() error {
 		err := t.ws.Trainer.RunNight(ctx, job, call)
 		return cmp.Or(teacherErr, err)
@@ -115,7 +130,7 @@ func (t *training) withOutputs(dir string, run func() error) error {
 	if err := keepUsersFiles(); err != nil { // a killed attempt has left its mark
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+	if err := t.ws.Trainer.ClearResults(t.name, dir); err != nil { // the earlier files would seem to be the user's
 		return err
 	}
 	if _, err := rescue.Mark(dir); err != nil {
@@ -182,16 +197,11 @@ func (t *training) findDatasets(ctx context.Context, wanted []string) (datasets 
 
 // describeModel describes the model that the training has left.
 func (t *training) describeModel(call *trainer.Night, data *export.Folder) (*api.NightModel, error) {
-	path, err := t.results.FindModel(t.day, t.ws.Nightly.Model)
-	if err != nil {
-		return nil, t.ws.KeyErrorf("nightly: model: %w", err)
-	}
-	digest, err := files.Digest(path)
+	model, err := t.results.FindModel(t.day, t.ws.Nightly.Model)
 	if err != nil {
 		return nil, t.ws.KeyErrorf("nightly: model: %w", err)
 	}
 
-	model := &api.NightModel{Path: path, SHA256: digest}
 	model.TrainedOn = slices.Concat([]string{call.Dataset}, call.Further, call.Answers)
 	for example := range data.Examples() {
 		if example.IsReal {

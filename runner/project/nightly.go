@@ -3,6 +3,7 @@ package project
 import (
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/goccy/go-yaml"
 
@@ -24,11 +25,17 @@ type NightlyKey struct {
 	Keep        int    `json:"keep" default:"90" doc:"The number of nights whose samples are trained on."`
 	Approve     bool   `json:"approve" default:"false" doc:"Promotes a model only once a person has approved it."`
 	OnPromotion string `json:"on_promotion" example:"./upload.sh {model}" doc:"A shell command that runs after each promotion and rollback."`
+
+	Timeout time.Duration `json:"timeout" schema:"default: 22h" example:"60h" doc:"The time limit of a night, at least 1s."`
 }
+
+// defaultNightTimeout ends a night that hangs before the next one begins, and before the schedulers in deploy/ end it.
+const defaultNightTimeout = 22 * time.Hour
 
 // UnmarshalYAML reads the key with its defaults.
 func (k *NightlyKey) UnmarshalYAML(text []byte) error {
 	*k = keytag.Defaults[NightlyKey]()
+	k.Timeout = defaultNightTimeout
 	type fields NightlyKey // without this method
 	return yaml.UnmarshalWithOptions(text, (*fields)(k), yaml.Strict())
 }
@@ -73,6 +80,8 @@ func (p *Project) CheckNightly() error {
 		return p.KeyErrorf("nightly: ask: write a number of photographs from 0 to %d", trainingdata.MaxChosen)
 	case k.Keep < 1 || k.Keep > maxKeptNights:
 		return p.KeyErrorf("nightly: keep: write a number of nights from 1 to %d", maxKeptNights)
+	case k.Timeout < time.Second:
+		return p.KeyErrorf("nightly: timeout: write a time of at least 1s, such as 60h")
 	case k.Photographs != "" && p.Script.Format == "jsonl":
 		return p.KeyErrorf("nightly: photographs: the format jsonl has no images; remove this key")
 	case k.Encoder != "" && (p.Script.Format != "imagefolder" || k.Photographs == "" || p.Predict == ""):

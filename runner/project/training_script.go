@@ -56,20 +56,21 @@ func (p *Project) checkScript() error {
 
 	// Only the project's path can make a value unsafe, so this checks the placeholders for all rounds.
 	dir, _ := filepath.Abs(".") // the project has been opened there
-	if _, err := p.ScriptCommand(Job{}, 0, dir, dir); err != nil {
+	if _, err := p.ScriptCommand(Job{}, 0, dir, dir, dir); err != nil {
 		return p.KeyErrorf("train: %w", err)
 	}
 	return nil
 }
 
 // ScriptCommand returns the shell command that trains on a round.
-func (p *Project) ScriptCommand(j Job, round int, data, results string) (string, error) {
+func (p *Project) ScriptCommand(j Job, round int, data, results, production string) (string, error) {
 	return placeholder.Parse(p.Train).Fill(map[string]string{
-		"data":    data,
-		"results": results,
-		"round":   strconv.Itoa(round),
-		"seed":    j.Seed,
-		"slot":    j.Slot,
+		"data":       data,
+		"results":    results,
+		"production": production,
+		"round":      strconv.Itoa(round),
+		"seed":       j.Seed,
+		"slot":       j.Slot,
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"hone/internal/activity"
 	"hone/internal/rescue"
+	"hone/loop"
 	"hone/runner/console"
 	"hone/runner/generation/embedded"
 	"hone/runner/project"
@@ -34,6 +35,9 @@ const (
 	ForRequest
 	// ForLoop leaves the history as it is, because the server has the progress of a nightly loop.
 	ForLoop
+	// ForAction is like ForLoop, but needs no generator, and also works beside a command that has the project's lock. The
+	// workspace then has no Sources.
+	ForAction
 	// ForCheck uses a temporary server, and leaves nothing.
 	ForCheck
 )
@@ -70,7 +74,7 @@ func Open(ctx context.Context, r Request, use func(context.Context, *Workspace) 
 
 	var err error
 	serve := func(ctx context.Context) error { return w.withServer(ctx, r.Purpose, use) }
-	if activity.Run(ctx, func() { err = w.withLock(ctx, serve) }) {
+	if activity.Run(ctx, func() { err = w.withLock(ctx, r.Purpose, serve) }) {
 		return err
 	}
 
@@ -106,19 +110,22 @@ func (w *Workspace) withServer(ctx context.Context, purpose Purpose, use func(co
 
 // withLock locks the project, prepares the environment and the log, runs body, and turns the way in which body ended
 // into an error.
-func (w *Workspace) withLock(parent context.Context, body func(context.Context) error) error {
+func (w *Workspace) withLock(parent context.Context, purpose Purpose, body func(context.Context) error) error {
 	// Without a command of its own, a project needs a shared server's workers or the built-in generator.
-	if !HasLocalGenerator(w.Project) && w.Client == nil && w.Options.ServerURL == "" {
+	if purpose != ForAction && !HasLocalGenerator(w.Project) && w.Client == nil && w.Options.ServerURL == "" {
 		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
 			w.Path("generator.py"))
 	}
-	if !w.editsAwaitSetup() {
+	if purpose != ForAction && !w.editsAwaitSetup() {
 		if err := w.checkGenerator(); err != nil {
 			return err
 		}
 	}
 
 	lock, stateDir, err := w.lock()
+	if purpose == ForAction && errors.Is(err, loop.ErrConflict) {
+		return w.besideOther(parent, err, body)
+	}
 	if err != nil {
 		return err
 	}
@@ -170,6 +177,25 @@ func (w *Workspace) withLock(parent context.Context, body func(context.Context) 
 
 	// If a service called w.Fail, its error is the cause, and err only reports the cancellation.
 	return w.WithRemedy(embedded.ExplainFullDisk(cmp.Or(context.Cause(ctx), err)))
+}
+
+// besideOther runs body on the server of the command that has the project's lock. It returns conflict if there is no such server.
+func (w *Workspace) besideOther(ctx context.Context, conflict error, body func(context.Context) error) error {
+	if w.Client == nil {
+		serverURL := embedded.PublishedAddress()
+		if serverURL == "" {
+			return conflict
+		}
+		client, err := embedded.Connect(serverURL)
+		if err != nil {
+			return err
+		}
+		w.Connection = Connection{Client: client, ServerURL: serverURL}
+	}
+	if err := embedded.ShareEnvironment(binary); err != nil {
+		return err
+	}
+	return body(ctx)
 }
 
 // lock excludes other commands, and returns the folder that the run then has to itself.

@@ -2,11 +2,14 @@ package history
 
 import (
 	"encoding/json"
+	"slices"
+	"strings"
 	"time"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
+	"hone/verdicts/promotion"
 )
 
 // LoopEntries decodes the history of a nightly loop.
@@ -17,4 +20,26 @@ func LoopEntries(l *state.Loop) []api.LoopEntry {
 		e.Steer = api.Steer{Author: stored.Author, Reason: stored.Reason}
 		return e
 	})
+}
+
+// TrainedOn returns the model versions that are recorded as trained on one of the datasets, with those that a nightly loop may
+// have derived from them. namedAfter has those without a record whose name suggests it, as detector@loop.3 does for loop@3.
+func TrainedOn(s *state.State, datasets []string) (recorded, namedAfter []string) {
+	isListed := lists.Set(datasets)
+	for _, line := range s.ModelLines() {
+		for _, v := range slices.Concat(line.Sealed, line.Open) {
+			name := line.Line + "@" + v.Version
+			switch {
+			case slices.ContainsFunc(v.TrainedOn, func(d state.DatasetName) bool { return isListed[d.String()] }):
+				recorded = append(recorded, name)
+			case len(v.TrainedOn) == 0 && isListed[strings.Replace(v.Version, ".", "@", 1)]:
+				namedAfter = append(namedAfter, name)
+			}
+		}
+	}
+
+	for _, l := range s.Loops() {
+		recorded = promotion.Replay(LoopEntries(&l)).WithIndirect(recorded, datasets)
+	}
+	return recorded, namedAfter
 }

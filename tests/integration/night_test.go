@@ -495,14 +495,14 @@ func TestAFolderThatCannotGetItsModelRaisesAnAlertC51(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "keep: 2")
-	production := filepath.Join(p.dir, "hone-results/production")
-	noError(t, os.MkdirAll(production, 0o755))
-	writeProjectFile(t, p.dir, "plan", "first")
+	p.play(1, "first", api.NightPromoted, "first")
+	results := filepath.Join(p.dir, "hone-results")
+	noError(t, os.Rename(filepath.Join(results, "c-nightly"), filepath.Join(results, "moved")))
 
 	stdout, stderr := p.hone(cmdutil.ExitFailure, "night", "--date", dayOfNight(1))
-	requireOutput(t, stdout+stderr, "is not deployed: the folder hone-results/production", "move it elsewhere")
+	requireOutput(t, stdout+stderr, "is not deployed: the folder hone-results/production", "no longer has the model")
 
-	noError(t, os.Remove(production))
+	noError(t, os.Rename(filepath.Join(results, "moved/promoted"), filepath.Join(results, "c-nightly/promoted")))
 	if steps := p.play(1, "first", api.NightPromoted, "first").Loop.Steps; len(steps) > 0 {
 		t.Errorf("after the repair, the steps are %+v", steps)
 	}

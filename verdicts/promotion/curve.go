@@ -11,8 +11,7 @@ type Point struct {
 // Curve returns a point for each night that has decided on a model, from the first promotion on.
 func Curve(entries []api.LoopEntry) (curve []Point) {
 	s := newStanding()
-	for i := range entries {
-		e := &entries[i]
+	for _, e := range current(entries) {
 		s.add(e)
 		if production := s.Production(); production != nil && e.Night != nil && IsDecided(e.Night) {
 			curve = append(curve, Point{e.Night, s.FixedFigure(production), RecentFigure(e.Night)})

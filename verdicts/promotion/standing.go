@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
 )
 
 // Production's figure needs MinAnswers answers for the photographs of the last FigureDays days. The newest of those
@@ -18,6 +19,9 @@ const (
 	FigureDays   = 21
 	MaxAnswerAge = 14
 )
+
+// GuessDays is the number of days on which a model may be trained on a photograph's guessed class.
+const GuessDays = 14
 
 // Standing is the state of a loop after its entries.
 type Standing struct {
@@ -51,11 +55,27 @@ type Standing struct {
 // Replay returns the state after a loop's entries, to which it refers.
 func Replay(entries []api.LoopEntry) *Standing {
 	s := newStanding()
-	for i := range entries {
-		s.add(&entries[i])
+	for _, e := range current(entries) {
+		s.add(e)
 	}
 	lists.SortBy(s.Nights, func(n *api.Night) int { return n.Number })
 	return s
+}
+
+// current returns the entries without the nights that were played again.
+func current(entries []api.LoopEntry) (kept []*api.LoopEntry) {
+	replays := map[string]int{} // by day
+	for _, e := range entries {
+		if e.Night != nil {
+			replays[e.Night.Day] = e.Night.Replays
+		}
+	}
+	for i, e := range entries {
+		if e.Night == nil || e.Night.Replays == replays[e.Night.Day] {
+			kept = append(kept, &entries[i])
+		}
+	}
+	return kept
 }
 
 func newStanding() *Standing { return &Standing{fixed: map[string]*api.ModelFigure{}} }
@@ -138,6 +158,23 @@ func (s *Standing) IsOnProbation() bool { return s.Hold != nil && s.Hold.IsAutom
 
 // IsDecided reports whether a night has decided on its model.
 func IsDecided(n *api.Night) bool { return n.State != api.NightRunning && n.State != api.NightFailed }
+
+// NightOn returns the night of a day, or nil.
+func (s *Standing) NightOn(day string) *api.Night {
+	night, _ := lists.First(s.Nights, func(n *api.Night) bool { return n.Day == day })
+	return night
+}
+
+// CheckReplay returns a conflict unless a decided night may be played again. Later entries must not depend on its model.
+func (s *Standing) CheckReplay(n *api.Night) error {
+	switch {
+	case slices.Contains(s.Promotions, n):
+		return loop.Conflict("", "the model of %s has been in production, so its night cannot be played again", n.Day)
+	case n != s.Last():
+		return loop.Conflict("", "only the last night can be played again, which is that of %s", s.Last().Day)
+	}
+	return nil
+}
 
 // NightOf returns the night that has decided on a model, or nil.
 func (s *Standing) NightOf(model string) *api.Night {
@@ -236,6 +273,9 @@ type Conditions struct {
 	NeedsApproval bool
 }
 
+// isHeld ends the reason of a model that has passed during a hold.
+const isHeld = ", but production is held"
+
 // Decide sets the state and the reason of a night that has its figures and comparisons.
 func (s *Standing) Decide(n *api.Night, c Conditions) {
 	fixed := FixedFigure(n)
@@ -268,7 +308,7 @@ func (s *Standing) Decide(n *api.Night, c Conditions) {
 		n.State = api.NightRefused
 		n.Reason = "the models after " + s.Production().Model.Name + " were worse on new answers, and none has shown since that it is sound"
 	case s.Hold != nil:
-		n.Reason = passed + ", but production is held"
+		n.Reason = passed + isHeld
 	case c.NeedsApproval:
 		n.Reason = passed + ", and needs approval"
 	default:

@@ -45,7 +45,8 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 				"with hone model promote %s.", name, len(s.Refused), refused.Reason, refused.Day)
 	}
 	if n := s.waiting; n != nil && s.Hold == nil {
-		add("waiting", "hone model promote "+n.Day+" --reason TEXT", "Model %s waits for a person: %s.", n.Model.Name, n.Reason)
+		reason := strings.Replace(n.Reason, isHeld, ", and production was held on its night", 1)
+		add("waiting", "hone model promote "+n.Day+" --reason TEXT", "Model %s waits for a person: %s.", n.Model.Name, reason)
 	}
 	if s.IsOnProbation() {
 		add("restored", "hone model release", "The loop %s has restored %s, because %s. Check the training. No model is promoted "+

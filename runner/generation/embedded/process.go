@@ -40,13 +40,23 @@ func Lock(p *project.Project) (*os.File, error) {
 // PrepareEnvironment sets the variables that child processes inherit. They import this binary's own version of the
 // Python package. If the binary was started by its path, as .venv/bin/hone, they use that environment's Python.
 func PrepareEnvironment(binary string) error {
-	var err error
+	return errors.Join(project.WritePython(pythonDir), ShareEnvironment(binary))
+}
+
+// pythonDir has the Python package for the project's commands.
+const pythonDir = project.StateDir + "/python"
+
+// ShareEnvironment is like [PrepareEnvironment], but leaves the package as it is, because another command is using it.
+func ShareEnvironment(binary string) error {
+	python, err := filepath.Abs(pythonDir)
+	if err != nil {
+		return err
+	}
 	dir := filepath.Dir(binary)
 	if filepath.IsAbs(binary) && !slices.Contains(filepath.SplitList(os.Getenv("PATH")), dir) {
 		err = prependPath("PATH", dir)
 	}
-	return errors.Join(err, ProvidePython(filepath.Join(project.StateDir, "python")),
-		os.Setenv("PYTHONUNBUFFERED", "1"))
+	return errors.Join(err, prependPath("PYTHONPATH", python), os.Setenv("PYTHONUNBUFFERED", "1"))
 }
 
 // Background runs f in a goroutine until the returned function is called. If f returns before that, it calls fail

@@ -6,81 +6,66 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
-
-	"github.com/google/renameio/v2"
+	"strings"
 
 	"hone/api"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
-	"hone/internal/lists"
-	"hone/runner/project"
-	"hone/verdicts/promotion"
 )
 
-// The files of the last keptNights nights stay, and so do the last keptModels promoted models. Some models stay for good.
-const (
-	keptNights = 7
-	keptModels = 7
-)
-
-// The folders within [Results].
-const (
-	logsDir     = "logs"
-	promotedDir = "promoted"
-	classesDir  = "classes"
-)
-
-// Results is a loop's folder in hone-results. It has {results} and the log of each recent night, and a copy of each
-// recently promoted model.
-type Results struct{ Dir string }
-
-// OfNight returns the folder {results} of a night.
-func (r Results) OfNight(day string) string { return filepath.Join(r.Dir, day) }
-
-// Log returns the path of a night's log.
-func (r Results) Log(day string) string { return filepath.Join(r.Dir, logsDir, day+".log") }
-
-// Production returns the link that leads to the model in production.
-func (r Results) Production() string { return filepath.Join(filepath.Dir(r.Dir), "production") }
-
-func (r Results) copyDir(day string) string { return filepath.Join(r.Dir, promotedDir, day) }
-
-// Promoted returns the path of the copy of a night's model.
-func (r Results) Promoted(n *api.Night) string {
-	return filepath.Join(r.copyDir(n.Day), filepath.Base(n.Model.Path))
-}
-
-func (r Results) classesFile(day string) string { return filepath.Join(r.Dir, classesDir, day+".json") }
-
-// Classes are those of a night's model.
-type Classes struct {
-	// Trained has them by their numbers in {data}.
-	Trained map[int]string
-	// Predicted has them by the numbers that predict writes, as the fixed set's labels have shown. It is nil if predict
-	// writes their names, or if the model has not been tested.
-	Predicted map[int]string `json:",omitempty"`
-}
-
-// SaveClasses keeps the classes of a night's model.
-func (r Results) SaveClasses(day string, classes Classes) error {
-	if err := os.MkdirAll(filepath.Join(r.Dir, classesDir), 0o755); err != nil {
-		return err
+// FindModel describes the file or folder that a pattern names in a night's {results}, with its companions.
+func (r Results) FindModel(day, pattern string) (*api.NightModel, error) {
+	path, err := r.findPath(day, pattern)
+	if err != nil {
+		return nil, err
 	}
-	return project.WriteState(r.classesFile(day), classes)
+	model := &api.NightModel{Path: path, Companions: map[string]string{}}
+	model.SHA256, err = Digest(path)
+	if err != nil || filetree.IsDir(path) {
+		return model, err
+	}
+
+	for _, entry := range filetree.Entries(filepath.Dir(path)) {
+		if !isCompanion(entry.Name(), filepath.Base(path)) {
+			continue
+		}
+		digest, err := Digest(filepath.Join(filepath.Dir(path), entry.Name()))
+		if err == nil { // an empty file, or a dead link, is no part of a model
+			model.Companions[entry.Name()] = digest
+		}
+	}
+	return model, nil
 }
 
-// Classes returns the classes of a night's model, which are zero if they were not saved.
-func (r Results) Classes(day string) (classes Classes, err error) {
-	err = new(project.Project).ReadState(r.classesFile(day), &classes)
-	return classes, err
+// isCompanion reports whether a file belongs to the model file beside it, as model.onnx.data and model.onnx_data do to model.onnx,
+// or model.bin to model.xml.
+func isCompanion(name, model string) bool {
+	stem := strings.TrimSuffix(model, filepath.Ext(model))
+	return name != model && (strings.HasPrefix(name, stem+".") || strings.HasPrefix(name, model+"_"))
 }
 
-// FindModel returns the file or folder that a pattern names in a night's {results}.
-func (r Results) FindModel(day, pattern string) (string, error) {
+// partsOf returns the digests of a model and of its companions, by name.
+func partsOf(model *api.NightModel) map[string]string {
+	parts := map[string]string{filepath.Base(model.Path): model.SHA256}
+	maps.Copy(parts, model.Companions)
+	return parts
+}
+
+// isIn reports whether a folder has a whole model.
+func isIn(dir string, model *api.NightModel) bool {
+	for name, recorded := range partsOf(model) {
+		if digest, err := Digest(filepath.Join(dir, name)); err != nil || digest != recorded {
+			return false
+		}
+	}
+	return true
+}
+
+func (r Results) findPath(day, pattern string) (string, error) {
 	dir := r.OfNight(day)
 	names, _ := fs.Glob(os.DirFS(dir), filepath.Clean(pattern)) // a malformed pattern matches nothing
 	if len(names) == 1 {
@@ -153,35 +138,60 @@ func Digest(model string) (string, error) {
 	return fmt.Sprintf("%x", ofFile), nil
 }
 
-// Keep makes a durable copy of a night's model, unless there is one, and checks it against the recorded digest.
+// Keep makes a durable copy of a night's model, unless there is one, and checks it against the recorded digests.
 func (r Results) Keep(n *api.Night) error {
 	dir := r.copyDir(n.Day)
-	if digest, _ := Digest(r.Promoted(n)); digest == n.Model.SHA256 {
+	if isIn(dir, n.Model) {
 		return nil
 	}
 
 	partial := dir + ".partial"
-	target := filepath.Join(partial, filepath.Base(n.Model.Path))
-	if err := filetree.RemoveAll(partial); err != nil {
+	if err := copyModel(n.Model, filepath.Dir(n.Model.Path), partial); err != nil {
 		return err
 	}
-	err := visitFiles(n.Model.Path, func(name string, info fs.FileInfo) error {
-		return copyDurably(filepath.Join(n.Model.Path, name), filepath.Join(target, name), info.Mode().Perm())
-	})
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("this copy of the project no longer has the model %s: %w", n.Model.Name, err)
-	}
-	if err != nil {
-		return err
-	}
-	if digest, err := Digest(target); err != nil || digest != n.Model.SHA256 {
-		return errors.Join(err, fmt.Errorf("%s has changed since the model %s was trained", n.Model.Path, n.Model.Name))
-	}
-
-	if err := filetree.RemoveAll(dir); err != nil { // a damaged copy
+	if err := filetree.RemoveAll(dir); err != nil { // a damaged copy, or that of a night which was played again
 		return err
 	}
 	return os.Rename(partial, dir)
+}
+
+// Lend replaces a folder with a further copy of a night's model, which a trainer may change. It returns that copy's path.
+func (r Results) Lend(n *api.Night, dir string) (string, error) {
+	if err := r.Keep(n); err != nil {
+		return "", err
+	}
+	return filepath.Join(dir, filepath.Base(n.Model.Path)), copyModel(n.Model, r.copyDir(n.Day), dir)
+}
+
+// copyModel replaces the folder to with a copy of the model in the folder from.
+func copyModel(model *api.NightModel, from, to string) error {
+	if err := filetree.RemoveAll(to); err != nil {
+		return err
+	}
+	for name := range partsOf(model) {
+		if !filepath.IsLocal(name) {
+			return fmt.Errorf("the history names the file %q of the model %s, which is outside its folder", name, model.Name)
+		}
+		err := copyFiles(filepath.Join(from, name), filepath.Join(to, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("this copy of the project no longer has the model %s: %w", model.Name, err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	if !isIn(to, model) {
+		return fmt.Errorf("%s has changed since the model %s was trained", filepath.Join(from, filepath.Base(model.Path)), model.Name)
+	}
+	return nil
+}
+
+// copyFiles copies a file or a folder.
+func copyFiles(from, to string) error {
+	return visitFiles(from, func(name string, info fs.FileInfo) error {
+		return copyDurably(filepath.Join(from, name), filepath.Join(to, name), info.Mode().Perm())
+	})
 }
 
 func copyDurably(from, to string, mode fs.FileMode) error {
@@ -201,63 +211,3 @@ func copyDurably(from, to string, mode fs.FileMode) error {
 	_, err = io.Copy(target, source)
 	return errors.Join(err, target.Sync(), target.Close())
 }
-
-// Publish makes the link production lead to a night's model, in one step.
-func (r Results) Publish(n *api.Night) error {
-	link := r.Production()
-	target, err := filepath.Rel(filepath.Dir(link), r.copyDir(n.Day))
-	if err != nil {
-		return err
-	}
-
-	present, err := os.Readlink(link)
-	switch {
-	case present == target && filetree.IsDir(link):
-		return nil
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s is not Hone's link to the model in production: move it elsewhere", link)
-	}
-	if err := r.Keep(n); err != nil {
-		return err
-	}
-	return renameio.Symlink(target, link)
-}
-
-// nightFile matches the names of a night's folders, its log and its classes.
-var nightFile = regexp.MustCompile(`^(?:earlier-\d+-)?(\d{4}-\d\d-\d\d)(?:\.log|\.json|\.partial)?$`)
-
-// Prune deletes the files of the loop's older nights, and its older models, except the lasting ones.
-func (r Results) Prune(s *promotion.Standing) (err error) {
-	daysOf := func(nights []*api.Night) map[string]bool {
-		return lists.Set(lists.Map(nights, func(n *api.Night) string { return n.Day }))
-	}
-	lasting := s.Lasting()
-	for _, n := range lasting { // a model that was never promoted has no copy yet
-		if !filetree.Exists(r.copyDir(n.Day)) && filetree.Exists(n.Model.Path) {
-			if err := r.Keep(n); err != nil {
-				return err
-			}
-		}
-	}
-
-	isOfLoop := daysOf(s.Nights)
-	recent := lastOf(s.Nights, keptNights)
-	withCopies := slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels), lasting)
-	isKeptIn := map[string]map[string]bool{
-		r.Dir:                             daysOf(recent),
-		filepath.Join(r.Dir, logsDir):     daysOf(recent),
-		filepath.Join(r.Dir, promotedDir): daysOf(withCopies),
-		filepath.Join(r.Dir, classesDir):  daysOf(slices.Concat(recent, withCopies)),
-	}
-
-	for dir, isKept := range isKeptIn {
-		for _, entry := range filetree.Entries(dir) {
-			if match := nightFile.FindStringSubmatch(entry.Name()); match != nil && isOfLoop[match[1]] && !isKept[match[1]] {
-				err = errors.Join(err, filetree.RemoveAll(filepath.Join(dir, entry.Name())))
-			}
-		}
-	}
-	return err
-}
-
-func lastOf(nights []*api.Night, n int) []*api.Night { return nights[max(0, len(nights)-n):] }

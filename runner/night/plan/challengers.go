@@ -88,7 +88,8 @@ func (h *History) Challenger(role Role, tonight *api.Night, log Log) (*api.Night
 	if role.action == api.LoopPromote && tonight.State != api.NightRefused {
 		return nil, nil
 	}
-	if role.action == api.LoopPromote && tonight.Model.Guesses == 0 { // otherwise it has seen tonight's photographs
+	mayHaveSeenTonight := tonight.Model.Guesses > 0 || tonight.Replays > 0
+	if role.action == api.LoopPromote && !mayHaveSeenTonight {
 		candidates = append(candidates, tonight)
 	}
 

@@ -129,6 +129,8 @@ type Evidence struct {
 	Predictions map[*Photograph]Prediction
 	// Classes is the number of classes that the model was trained on.
 	Classes int
+	// Unknown is [Results].Unknown.
+	Unknown string
 }
 
 // Decide sets the comparisons, the state and the reason of tonight's night.
@@ -147,7 +149,8 @@ func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
 	}
 
 	uncompared := humanize.Optional("it cannot be compared with the model in production: %s", e.whyUndecided())
-	doubt := cmp.Or(e.Fixed.Doubt, uncompared)
+	unknown := humanize.Optional("it cannot be compared with %s, which is in production but not in the loop's history", e.Unknown)
+	doubt := cmp.Or(e.Fixed.Doubt, unknown, uncompared, h.lossAgainstExperiment(tonight))
 	if e.IsTrainedOnFixed {
 		doubt = "its training data have examples of the fixed set: remove them from what the generator reads"
 	}
@@ -157,6 +160,30 @@ func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
 		Classes:       e.Classes,
 		NeedsApproval: s.NeedsApproval,
 	})
+}
+
+// lossAgainstExperiment describes the loss of a first model against the experiment's, or returns "". The two were measured in
+// different ways, so their results are not paired.
+func (h *History) lossAgainstExperiment(tonight *api.Night) string {
+	earlier := h.Terms.Experiment
+	own := promotion.FixedFigure(tonight)
+	if h.Standing.Production() != nil || earlier == nil || own == nil || own.Metric != earlier.Metric {
+		return ""
+	}
+
+	loss := earlier.Value - own.Value
+	if own.LowerIsBetter {
+		loss = -loss
+	}
+	tolerance := maxToleratedLoss * math.Abs(earlier.Value)
+	if earlier.Interval != nil && own.Interval != nil { // Newcombe's interval for the difference of two proportions
+		tolerance = math.Hypot(earlier.Value-earlier.Interval[0], own.Interval[1]-own.Value)
+	}
+	if loss <= tolerance {
+		return ""
+	}
+	return fmt.Sprintf("it is worse than the experiment's model %s on the fixed set: %s instead of %s", earlier.Model,
+		promotion.Format(own.Metric, own.Value), promotion.Format(own.Metric, earlier.Value))
 }
 
 // hasModerateLoss reports whether a set has significant losses of accuracy, of which none is large.

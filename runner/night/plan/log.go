@@ -14,7 +14,7 @@ import (
 
 const (
 	// Photographs are recent for recentDays. Of those, a night reads the newest maxRecent.
-	recentDays = 14
+	recentDays = promotion.GuessDays
 	maxRecent  = 2000
 )
 

@@ -1,8 +1,6 @@
 package plan
 
 import (
-	"strings"
-
 	"hone/api"
 	"hone/loop"
 )
@@ -19,7 +17,10 @@ func (h *History) Chosen(action, day string) (night *api.Night, err error) {
 	case action == api.LoopRollback:
 		night = promoted[len(promoted)-2]
 	case action == api.LoopPromote:
-		night = h.Standing.NightOf(h.ModelName(strings.TrimPrefix(day, h.Name+"@")))
+		night = h.Standing.NightOf(day)
+		if h.IsDecided(day) {
+			night = h.Standing.NightOn(day)
+		}
 		if night == nil {
 			err = loop.NotFound("", "no night of %q has trained a model; the last night is that of %s", day, h.Standing.Last().Day)
 		}

@@ -1,5 +1,7 @@
 package plan
 
+import "hone/api"
+
 // Settings are the keys of the project that tonight's decisions depend on.
 type Settings struct {
 	// Ask is the number of labels that a night asks for, on average.
@@ -28,6 +30,8 @@ type Terms struct {
 	Runner string `json:"runner"`
 	// Launch has the datasets of the experiment's chosen model, on which every night trains too.
 	Launch []string `json:"launch,omitempty"`
+	// Experiment is that model's figure on the fixed set, or nil. The loop's first model must not be worse.
+	Experiment *api.ModelFigure `json:"experiment,omitempty"`
 
 	// Space is the [Settings].Space from which the loop's space is derived. PlainVersion is the version of the loop's
 	// space that has no camera.

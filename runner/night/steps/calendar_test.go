@@ -39,6 +39,12 @@ type day struct {
 	action    string
 }
 
+// now returns the time of the day's night, by the machine's clock.
+func (d *day) now() time.Time {
+	now, _ := time.Parse(time.DateOnly, d.date)
+	return now
+}
+
 func dateOf(number int) string {
 	return time.Date(2026, 1, number, 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
 }

@@ -48,11 +48,12 @@ func (a *attempt) train(ctx context.Context) error {
 		return err
 	}
 	training := &Training{
-		Night:    a.night,
-		Datasets: a.terms.FurtherDatasets(),
-		Labels:   labels,
-		Answers:  a.datasets,
-		Edition:  a.terms.TestVersion,
+		Night:      a.night,
+		Production: a.loop.History.Standing.Production(),
+		Datasets:   a.terms.FurtherDatasets(),
+		Labels:     labels,
+		Answers:    a.datasets,
+		Edition:    a.terms.TestVersion,
 	}
 	a.night.Teacher = nil
 	if a.settings.IsClassifier {
@@ -60,14 +61,14 @@ func (a *attempt) train(ctx context.Context) error {
 		training.OnBeliefs = func(b *plan.Beliefs) (plan.Log, error) { return a.guess(ctx, training.Unlabelled, b) }
 	}
 	training.OnTrained = func(trained *api.NightModel, classes map[int]string, took time.Duration) (int64, error) {
-		trained.Name = a.loop.History.ModelName(a.night.Day)
+		trained.Name = a.loop.History.ModelName(a.night)
 		a.night.Model = trained
 		a.night.TrainingSeconds += took.Seconds()
 		model := Model{Night: a.night, Classes: classes}
 		if err := a.world.Production.SaveClasses(model); err != nil {
 			return 0, err
 		}
-		if err := a.record(ctx, a.terms); err != nil || !a.evidence.Fixed.IsMeasured {
+		if err := a.record(ctx); err != nil || !a.evidence.Fixed.IsMeasured {
 			return 0, err
 		}
 		return a.world.Evaluator.OnFixedSet(ctx, model, a.terms.TestVersion)
@@ -143,6 +144,7 @@ func (a *attempt) compare(ctx context.Context) error {
 		return err
 	}
 	a.evidence.Classes = len(model.Classes)
+	a.evidence.Unknown = a.loop.unknown
 	history.Decide(a.settings, a.night, &a.evidence)
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop/statistics"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 	"hone/verdicts"
@@ -40,6 +41,8 @@ type models struct {
 	inProduction, delivered string
 	// handicap adds to the error rate of tonight's model on the fixed set.
 	handicap float64
+	// experiment is the figure of the experiment's model, or nil.
+	experiment *api.ModelFigure
 }
 
 type model struct {
@@ -229,6 +232,10 @@ func (w *world) metric() string {
 func (w *world) Figures(_ context.Context, night *api.Night, evalSet string) (figures []api.ModelFigure, _ error) {
 	if results := w.byDay[night.Day].results[evalSet]; results != nil {
 		figure := api.ModelFigure{Model: night.Model.Name, EvalSet: evalSet, Metric: w.metric(), Value: accuracyOf(results)}
+		if !w.isDetector {
+			lower, upper := statistics.Wilson(figure.Value*fixedExamples, fixedExamples)
+			figure.Interval = &[2]float64{lower, upper}
+		}
 		figures = append(figures, figure)
 	}
 	return figures, w.do("read a figure", nil)
@@ -239,8 +246,8 @@ func (w *world) Compare(_ context.Context, names [2]string, scope verdicts.Scope
 	if err := w.do("compare", nil); err != nil {
 		return nil, err
 	}
-	earlier := w.byDay[strings.TrimPrefix(names[0], loopName+"@")]
-	later := w.byDay[strings.TrimPrefix(names[1], loopName+"@")]
+	earlier := w.byDay[dayOfModel(names[0])]
+	later := w.byDay[dayOfModel(names[1])]
 
 	gate := &verdicts.Gate{}
 	var cells []losses.Cell
@@ -277,6 +284,11 @@ func (w *world) Compare(_ context.Context, names [2]string, scope verdicts.Scope
 		gate.WhyUndecided = invalid.Errorf("eval_set", "%s lacks outcomes that %s has", names[1], names[0])
 	}
 	return gate, nil
+}
+
+func dayOfModel(name string) string {
+	day, _, _ := strings.Cut(strings.TrimPrefix(name, loopName+"@"), ".")
+	return day
 }
 
 // cellsOf returns the results of two models on a whole set and on each class. A detector has only the set's total.
@@ -319,6 +331,24 @@ func (w *world) SaveClasses(m steps.Model) error {
 
 func (w *world) Model(night *api.Night) (steps.Model, error) {
 	return steps.Model{Night: night, Classes: w.byDay[night.Day].savedClasses}, w.do("read the classes", nil)
+}
+
+// setAside begins inProduction once the folder's model has a place of its own.
+const setAside = "a copy of "
+
+func (w *world) Inspect(nights []*api.Night, isOwnHistory bool) (plan.Results, error) {
+	isCopied := func(n *api.Night) bool { return w.byDay[n.Day].isCopied }
+	results := plan.Results{IsAccepted: strings.HasPrefix(w.inProduction, setAside)}
+	results.HasModels = slices.ContainsFunc(slices.Collect(maps.Values(w.byDay)), func(m model) bool { return m.isCopied })
+	results.HasKnownModel = isOwnHistory || slices.ContainsFunc(nights, isCopied)
+	if !slices.ContainsFunc(nights, func(n *api.Night) bool { return promotion.IsDecided(n) && n.Day == w.inProduction }) {
+		results.Unknown = w.inProduction
+	}
+	return results, w.do("inspect", nil)
+}
+
+func (w *world) Accept() error {
+	return w.do("accept", func() { w.inProduction = setAside + w.inProduction })
 }
 
 func (w *world) Keep(night *api.Night) error {

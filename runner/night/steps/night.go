@@ -3,6 +3,7 @@ package steps
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"hone/api"
@@ -23,6 +24,13 @@ func (f *Failure) Error() string { return f.Cause.Error() }
 
 func (f *Failure) Unwrap() error { return f.Cause }
 
+// Refusal is the error of a night that has not begun.
+type Refusal struct{ Cause error }
+
+func (r Refusal) Error() string { return r.Cause.Error() }
+
+func (r Refusal) Unwrap() error { return r.Cause }
+
 // attempt is one attempt to play a night.
 type attempt struct {
 	loop     *Loop
@@ -41,25 +49,40 @@ type attempt struct {
 	isProductionMeasured bool
 }
 
-// Play takes a day's night to its decision, unless it has one, and deploys the model in production. It repeats no work
-// that an earlier attempt has finished. If the history has the decision, the error is that of the deployment.
-func (l *Loop) Play(ctx context.Context, day string) error {
-	if l.History.IsDecided(day) {
+// step is a part of a night. Its name completes the sentence "it could not".
+type step struct {
+	name string
+	take func(context.Context) error
+}
+
+// Play takes a night to its decision, unless it has one, and deploys the model in production. It repeats no work
+// that an earlier attempt has finished. An error other than a [Refusal] or a [Failure] is that of the deployment.
+func (l *Loop) Play(ctx context.Context, turn plan.Turn) error {
+	runner, edit, err := l.World.Project.Identify()
+	isRepeated := l.History.IsDecided(turn.Day) && !turn.Again
+	if err == nil && !isRepeated {
+		err = l.History.CheckTurn(turn, runner, l.World.Now())
+	}
+	if err == nil {
+		err = l.checkResults(turn, runner)
+	}
+	if err != nil {
+		return Refusal{err}
+	}
+	if isRepeated {
 		return l.deploy(ctx)
 	}
 
 	a := &attempt{loop: l, world: &l.World, settings: &l.Settings, terms: l.History.Terms, since: l.World.Now()}
-	if err := a.begin(ctx, day); err != nil {
-		return err
+	a.terms.Runner = runner
+	if err := a.begin(ctx, turn.Day, edit); err != nil {
+		return Refusal{err}
 	}
-	if production := l.History.Standing.Production(); production != nil {
+	if production := l.History.Standing.Production(); production != nil && l.unknown == "" {
 		_ = l.World.Production.Publish(production) // the last command may have been killed; deploy reports an error
 	}
 
-	steps := []struct {
-		name string
-		take func(context.Context) error
-	}{
+	name, err := take(ctx, []step{
 		{"run the setup", l.World.Project.SetUp},
 		{"read the real data", a.readRealData},
 		{"store the space", a.storeSpace}, // its visibility decides who can read the photographs
@@ -70,43 +93,99 @@ func (l *Loop) Play(ctx context.Context, day string) error {
 		{"compare production with its challengers", a.correctProduction},
 		{"train the model", a.train},
 		{"look for a change of the photographs", a.noticeChange},
-		{"measure the models", a.measure},
-		{"apply the model to the photographs", a.applyNewModel},
-		{"compare the models", a.compare},
-		{"ask for labels", a.askForLabels},
-		{"record the decision", a.recordDecision},
+	})
+	if err == nil {
+		name, err = a.decide(ctx)
 	}
-	for _, step := range steps {
-		if err := step.take(ctx); err != nil {
-			return a.fail(ctx, step.name, err)
-		}
+	if err != nil {
+		return a.fail(ctx, name, err)
 	}
 	return l.deploy(ctx)
 }
 
-// begin records that the night is running. That excludes other copies of the project, as the lock does other commands.
-func (a *attempt) begin(ctx context.Context, day string) error {
-	history := a.loop.History
-	runner, edit, err := a.world.Project.Identify()
+// take takes some steps in order, and returns the name of the one that has failed.
+func take(ctx context.Context, steps []step) (name string, _ error) {
+	for _, step := range steps {
+		if err := step.take(ctx); err != nil {
+			return step.name, err
+		}
+	}
+	return "", nil
+}
+
+// decide takes the steps that depend on the model in production, and takes them again if a person has acted meanwhile.
+func (a *attempt) decide(ctx context.Context) (name string, _ error) {
+	for {
+		name, err := take(ctx, []step{
+			{"measure the models", a.measure},
+			{"apply the model to the photographs", a.applyNewModel},
+			{"compare the models", a.compare},
+			{"ask for labels", a.askForLabels},
+			{"record the decision", a.recordDecision},
+		})
+		if !errors.Is(err, errOutdated) || a.isTakenOver() {
+			return name, err
+		}
+
+		plan.Reopen(a.night)
+		a.evidence = plan.Evidence{Fixed: a.evidence.Fixed}
+		a.isProductionMeasured = false
+	}
+}
+
+// checkResults refuses a history that disagrees with the folder hone-results, unless a person takes the loop over.
+func (l *Loop) checkResults(turn plan.Turn, runner string) error {
+	isOwnHistory := runner == l.History.Terms.Runner
+	results, err := l.World.Production.Inspect(l.History.Standing.Nights, isOwnHistory)
 	if err != nil {
 		return err
 	}
-	if err := history.CheckTurn(day, runner, a.world.Now()); err != nil {
+	l.unknown = results.Unknown
+
+	conflict := l.History.CheckResults(&results, runner)
+	if conflict == nil || !turn.TakeOver {
+		return conflict
+	}
+	if !isOwnHistory {
+		err = l.World.Project.Forget()
+	}
+	if err != nil || results.Unknown == "" {
 		return err
 	}
 
-	a.night = history.Begin(day, edit)
-	a.terms.Runner = runner
-	if history.Revision == 0 { // the server keeps a history only for a space
+	if err := l.World.Production.Accept(); err != nil {
+		return err
+	}
+	results, err = l.World.Production.Inspect(l.History.Standing.Nights, isOwnHistory)
+	l.unknown = results.Unknown
+	return err
+}
+
+// begin records that the night is running. That excludes other copies of the project, as the lock does other commands.
+func (a *attempt) begin(ctx context.Context, day, edit string) error {
+	a.night = a.loop.History.Begin(day, edit)
+	if a.loop.History.Revision == 0 { // the server keeps a history only for a space
 		if err := a.launch(ctx); err != nil {
 			return err
 		}
 	}
-	return a.record(ctx, a.terms)
+	return a.record(ctx)
 }
 
-// record stores the night as it is now.
-func (a *attempt) record(ctx context.Context, terms plan.Terms) error {
+// isTakenOver reports whether another copy of the project has recorded a night since this one began.
+func (a *attempt) isTakenOver() bool { return a.loop.History.Terms.Runner != a.terms.Runner }
+
+// record stores the night as it is now, also after a person's action.
+func (a *attempt) record(ctx context.Context) error {
+	for {
+		err := a.recordWith(ctx, a.terms)
+		if !errors.Is(err, errOutdated) || a.isTakenOver() {
+			return err
+		}
+	}
+}
+
+func (a *attempt) recordWith(ctx context.Context, terms plan.Terms) error {
 	now := a.world.Now()
 	a.night.Seconds += now.Sub(a.since).Seconds()
 	a.since = now
@@ -126,7 +205,7 @@ func (a *attempt) recordDecision(ctx context.Context) error {
 		}
 		final = final.WithMeasurement(a.evidence.Fixed, a.night)
 	}
-	return a.record(ctx, final)
+	return a.recordWith(ctx, final)
 }
 
 // fail records that a step has failed. The record omits the error, which may name examples.
@@ -136,11 +215,13 @@ func (a *attempt) fail(ctx context.Context, step string, cause error) *Failure {
 	a.night.Reason = "it could not " + step
 	if a.world.IsInterrupted() {
 		a.night.Reason = "it was stopped before it could " + step
+	} else if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		a.night.Reason += " within its time limit"
 	}
 
 	recordCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
-	failure.Unrecorded = a.record(recordCtx, a.terms)
+	failure.Unrecorded = a.record(recordCtx)
 
 	// An earlier promotion must not wait for a night that succeeds.
 	if failure.Unrecorded == nil && ctx.Err() == nil {

@@ -3,6 +3,7 @@ package steps
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"hone/api"
@@ -55,14 +56,18 @@ func (a *attempt) applyProduction(ctx context.Context) error {
 // correctProduction puts a challenger into production, if the answers show that it is better.
 func (a *attempt) correctProduction(ctx context.Context) error {
 	entry, night := a.loop.History.Correction(a.settings, a.night.Day, a.log)
-	if entry == nil {
+	if entry == nil || a.loop.unknown != "" {
 		return nil
 	}
 	if err := a.world.Production.Keep(night); err != nil {
 		a.world.Warnf("The answers favour the model %s, which cannot be put into production: %v.", entry.Model, err)
 		return nil
 	}
-	return a.loop.change(ctx, *entry, a.loop.History.Terms)
+	err := a.loop.change(ctx, *entry, a.loop.History.Terms)
+	if errors.Is(err, errOutdated) { // a person has acted meanwhile, and the next night looks again
+		return nil
+	}
+	return err
 }
 
 // guess applies the guard to the teacher's beliefs, and returns the photographs that tonight's model gets with a guess.

@@ -21,6 +21,7 @@ func (a *attempt) launch(ctx context.Context) error {
 		return err
 	}
 	a.terms.Launch = launch.Datasets
+	a.terms.Experiment = launch.Figure
 	if err := a.storeSpace(ctx); err != nil || launch.Space == nil {
 		return err
 	}
@@ -114,7 +115,7 @@ func (a *attempt) beginRound(ctx context.Context, campaign *api.Campaign, round 
 	a.night.Round = humanize.Versioned(a.terms.LastCampaign().Name, round)
 	a.night.Generated = 0
 	a.terms.Spent = plan.SpentBy(campaign)
-	return a.record(ctx, a.terms)
+	return a.record(ctx)
 }
 
 // updateCamera fits the camera if the space lacks it, or if the last round has found the photographs outside its ranges.

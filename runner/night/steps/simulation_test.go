@@ -41,7 +41,7 @@ func (w *world) mustPlay() *api.Night {
 	if err := w.playNight(fault{}); err != nil {
 		w.t.Fatalf("%s: %v", w.today.date, err)
 	}
-	return w.history().NightOn(w.today.date)
+	return w.history().Standing.NightOn(w.today.date)
 }
 
 // result describes all that a finished night leaves to people and to later nights.
@@ -183,7 +183,8 @@ func (w *world) requireProductionOrAlert(commandErr error) {
 	w.t.Helper()
 	standing := w.history().Standing
 	production := standing.Production()
-	if production == nil || errors.Is(commandErr, errKilled) || w.faultyCall() == "record" || w.faultyCall() == "identify" {
+	canRecord := !slices.Contains([]string{"record", "read the history", "identify", "inspect"}, w.faultyCall())
+	if production == nil || errors.Is(commandErr, errKilled) || !canRecord {
 		return
 	}
 

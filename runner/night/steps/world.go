@@ -29,6 +29,7 @@ type World struct {
 
 // Server stores the loop's history.
 type Server interface {
+	Loop(ctx context.Context, name string) (api.Loop, error)
 	ChangeLoop(ctx context.Context, name string, change api.LoopChange) (api.LoopRevision, error)
 }
 
@@ -36,6 +37,8 @@ type Server interface {
 type Project interface {
 	// Identify returns the ID of this copy, and a file that has changed since its last night, or "".
 	Identify() (runner, edit string, _ error)
+	// Forget deletes what this copy knows of another history.
+	Forget() error
 	// SetUp runs the setup command, unless it has run on the project's present files.
 	SetUp(ctx context.Context) error
 	// ReadData reads the project's own labelled data.
@@ -58,6 +61,8 @@ type Camera interface {
 type Launch struct {
 	// Datasets are those of the experiment's chosen model.
 	Datasets []string
+	// Figure is that model's on the fixed set, or nil.
+	Figure *api.ModelFigure
 	// Space is the document of that arm's space, with its camera, and Round is the arm's last dataset version. Both are
 	// empty if the project's space has changed since.
 	Space []byte
@@ -127,6 +132,8 @@ type Labels interface {
 // Training describes the training of a night's model.
 type Training struct {
 	Night *api.Night
+	// Production is the night of the model in production, or nil.
+	Production *api.Night
 	// Datasets has the samples besides those of the night's round.
 	Datasets []string
 	// Labels are from the dataset versions Answers.
@@ -171,6 +178,11 @@ type Production interface {
 	SaveClasses(model Model) error
 	// Model returns a night's model with its classes, which are nil if they are unknown.
 	Model(night *api.Night) (Model, error)
+	// Inspect compares the folder hone-results with the nights of a history. Unless this copy of the project has played the
+	// last of them, it also checks the models' digests.
+	Inspect(nights []*api.Night, isOwnHistory bool) (plan.Results, error)
+	// Accept gives the model in the folder production a place of its own, where no night replaces or deletes it.
+	Accept() error
 	// Keep makes a durable copy of a night's model, unless there is one.
 	Keep(night *api.Night) error
 	// Publish makes the folder production have a night's model.

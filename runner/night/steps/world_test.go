@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
+	"hone/verdicts/promotion"
 )
 
 // This file has a world in memory: the server and the campaigns. photographs_test.go and models_test.go have its other
@@ -37,7 +39,12 @@ type world struct {
 	fault      fault
 	// calls has the names of the command's calls so far.
 	calls []string
+	// meanwhile, if set, happens just before the command's call of that number.
+	meanwhile map[int]func()
 
+	// runner identifies the copy of the project, and turn has the flags of its nights.
+	runner string
+	turn   plan.Turn
 	record api.Loop
 
 	campaigns map[string]api.Campaign
@@ -47,7 +54,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{t: t, seed: seed, campaigns: map[string]api.Campaign{}, models: newModels()}
+	w := &world{t: t, seed: seed, runner: "first copy", campaigns: map[string]api.Campaign{}, models: newModels()}
 	w.requests = map[string]int{}
 	return w
 }
@@ -82,6 +89,7 @@ var (
 
 // do makes a call, which the fault may interrupt.
 func (w *world) do(name string, effect func()) error {
+	w.letOthersAct()
 	w.calls = append(w.calls, name)
 	isFaulty := len(w.calls) == w.fault.call
 	if effect != nil && (!isFaulty || w.fault.isLate) {
@@ -95,6 +103,20 @@ func (w *world) do(name string, effect func()) error {
 		return errFault
 	}
 	return nil
+}
+
+// letOthersAct runs the command that is due before the next call.
+func (w *world) letOthersAct() {
+	other := w.meanwhile[len(w.calls)+1]
+	if other == nil {
+		return
+	}
+	calls := w.calls
+	own := w.fault
+	w.meanwhile = nil
+	other()
+	w.calls = calls
+	w.fault = own
 }
 
 // faultyCall returns the name of the call that went wrong in the last command, or "".
@@ -127,7 +149,7 @@ func (w *world) command(f fault, run func(*steps.Loop) error) (err error) {
 
 	parts := steps.World{
 		Server: w, Project: w, Camera: w, Photographs: w, Generator: w, Labels: w, Trainer: w, Evaluator: w, Production: w,
-		Now:           func() time.Time { return time.Time{} },
+		Now:           func() time.Time { return w.today.now() },
 		Warnf:         func(string, ...any) {},
 		IsInterrupted: func() bool { return false },
 	}
@@ -148,7 +170,9 @@ func (w *world) command(f fault, run func(*steps.Loop) error) (err error) {
 }
 
 func (w *world) playNight(f fault) error {
-	return w.command(f, func(l *steps.Loop) error { return l.Play(w.t.Context(), w.today.date) })
+	turn := w.turn
+	turn.Day = w.today.date
+	return w.command(f, func(l *steps.Loop) error { return l.Play(w.t.Context(), turn) })
 }
 
 // act takes the day's action, if a person has one. To promote is to take the last night's model.
@@ -162,9 +186,21 @@ func (w *world) act(f fault) error {
 	})
 }
 
+func (w *world) Loop(context.Context, string) (api.Loop, error) {
+	err := w.do("read the history", nil)
+	return w.record, err
+}
+
 func (w *world) ChangeLoop(_ context.Context, _ string, change api.LoopChange) (api.LoopRevision, error) {
+	w.letOthersAct()
 	if change.Revision != w.record.Revision {
 		return api.LoopRevision{}, loop.Conflict("revision", "another command has changed the loop")
+	}
+	isReplaced := func(e api.LoopEntry) bool {
+		return e.Night != nil && change.Night != nil && e.Night.Version() == change.Night.Version()
+	}
+	if earlier, found := lists.First(w.record.Entries, isReplaced); found && promotion.IsDecided(earlier.Night) {
+		return api.LoopRevision{}, loop.Conflict("night", "the night has made its decision")
 	}
 	var entry api.LoopEntry
 	encoded, err := json.Marshal(change.LoopEntry)
@@ -173,9 +209,6 @@ func (w *world) ChangeLoop(_ context.Context, _ string, change api.LoopChange) (
 	}
 
 	err = w.do("record", func() {
-		isReplaced := func(e api.LoopEntry) bool {
-			return e.Night != nil && entry.Night != nil && e.Night.Day == entry.Night.Day
-		}
 		w.record.Entries = append(slices.DeleteFunc(slices.Clone(w.record.Entries), isReplaced), entry)
 		w.record.Terms = change.Terms
 		w.record.Revision++
@@ -184,8 +217,10 @@ func (w *world) ChangeLoop(_ context.Context, _ string, change api.LoopChange) (
 }
 
 func (w *world) Identify() (runner, edit string, _ error) {
-	return "only copy", "", w.do("identify", nil)
+	return w.runner, "", w.do("identify", nil)
 }
+
+func (w *world) Forget() error { return w.do("forget", func() { w.log = nil }) }
 
 func (w *world) SetUp(context.Context) error { return w.do("set up", nil) }
 
@@ -194,7 +229,7 @@ func (w *world) ReadData(context.Context) (*plan.FixedSet, error) {
 }
 
 func (w *world) FindLaunch(context.Context) (steps.Launch, error) {
-	return steps.Launch{Datasets: []string{"parts.hone@3"}}, w.do("find the launch", nil)
+	return steps.Launch{Datasets: []string{"parts.hone@3"}, Figure: w.experiment}, w.do("find the launch", nil)
 }
 
 // StoreSpace gives equal documents the same version, as the server does.

@@ -101,10 +101,10 @@ func (t *Runner) takeFinished(j project.Job, round int, samples, marker string) 
 func (t *Runner) moveFinished(j project.Job, campaign string, round int, marker string) error {
 	from := roundDir(campaign, round)
 	to := roundDir(j.Campaign, round)
-	if _, err := setAside(to); err != nil {
+	if err := t.ClearResults(j.Campaign, to); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(to); err != nil { // setAside has left none of the user's files
+	if err := os.RemoveAll(to); err != nil { // ClearResults has left none of the user's files
 		return err
 	}
 	if err := os.Rename(from, to); err != nil {

@@ -24,6 +24,8 @@ type Night struct {
 	// Dataset has tonight's round, and Further the other samples. Answers has the labels, for the lineage alone.
 	Dataset          string
 	Further, Answers []string
+	// Production is {production}, or "".
+	Production string
 	// SetVersion numbers the editions of the project's evaluation data.
 	SetVersion int
 	// MeasuredSet, if set, is the evaluation set on which BeforeSeal measures the model, in place of the trainer.
@@ -52,7 +54,7 @@ func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 	folder.Guess = n.Guess
 
 	marker := n.marker(j)
-	command, err := t.ScriptCommand(j, n.Number, folder.Dir, n.Dir)
+	command, err := t.ScriptCommand(j, n.Number, folder.Dir, n.Dir, n.Production)
 	if err != nil {
 		return err
 	}

@@ -125,7 +125,7 @@ const markerPrefix = "hone-done-"
 func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, dataset string, folder *export.Folder) error {
 	dir := filepath.Join(filepath.Dir(folder.Dir), fmt.Sprint("round-", round))
 	marker := filepath.Join(dir, markerPrefix+j.History) // another history may have used the same folder
-	command, err := t.ScriptCommand(j, round, folder.Dir, dir)
+	command, err := t.ScriptCommand(j, round, folder.Dir, dir, "" /* production */)
 	if err != nil {
 		return err
 	}
@@ -215,13 +215,8 @@ func (t *Runner) export(ctx context.Context, j project.Job, dataset string, fold
 
 // callScript runs a round's training command, and creates the file marker in {results} if the command succeeds.
 func (t *Runner) callScript(ctx context.Context, j project.Job, command, marker string) error {
-	kept, err := setAside(filepath.Dir(marker))
-	if err != nil {
+	if err := t.ClearResults(j.Campaign, filepath.Dir(marker)); err != nil {
 		return err
-	}
-	if kept != "" {
-		t.notef("%s: the training starts again. The files of the earlier one, such as checkpoints, are now in %s.",
-			j.Campaign, kept)
 	}
 
 	if t.External { // the user runs the command
@@ -233,17 +228,19 @@ func (t *Runner) callScript(ctx context.Context, j project.Job, command, marker 
 	return os.WriteFile(marker, nil, 0o644)
 }
 
-// setAside empties the folder {results}, so that the tables of an earlier training are not taken for those of the next.
-// It returns the folder that now has its files, or "" if there were none.
-func setAside(dir string) (kept string, err error) {
+// ClearResults empties the folder {results} of a model line, so that the tables of an earlier training are not taken for those
+// of the next. It keeps those files in another folder.
+func (t *Runner) ClearResults(line, dir string) error {
 	entries, _ := os.ReadDir(dir) // it may not exist
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != externalScript }) {
+		kept := ""
 		for n := 1; kept == "" || project.Exists(kept); n++ {
 			kept = filepath.Join(filepath.Dir(dir), fmt.Sprintf("earlier-%d-%s", n, filepath.Base(dir)))
 		}
 		if err := os.Rename(dir, kept); err != nil {
-			return "", err
+			return err
 		}
+		t.notef("%s: the training starts again. The files of the earlier one, such as checkpoints, are now in %s.", line, kept)
 	}
-	return kept, os.MkdirAll(dir, 0o755)
+	return os.MkdirAll(dir, 0o755)
 }

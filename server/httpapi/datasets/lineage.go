@@ -16,6 +16,7 @@ import (
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/server/history"
 	"hone/server/httpapi/route"
 )
 
@@ -147,9 +148,18 @@ func notCommitted(field string, digest loop.Digest) error {
 // An imported sample has its dataset's name and version in place of a campaign and a round.
 func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (out api.Made, err error) {
 	out = api.Made{Campaign: sample.Campaign, Round: sample.Name.Round, Sample: sampleName(sample.Campaign, sample.Name)}
+	answered, err := c.answeredCopies(ctx, sample)
+	if err != nil {
+		return out, err
+	}
 	c.View(ctx, func(s *state.State) {
 		out.Datasets = versionsContaining(s, sample)
-		out.Models, out.NamedAfter = trainedOn(s, out.Datasets)
+		for i := range answered {
+			for _, version := range versionsContaining(s, &answered[i]) {
+				out.Datasets = lists.AppendUnique(out.Datasets, version)
+			}
+		}
+		out.Models, out.NamedAfter = history.TrainedOn(s, out.Datasets)
 		out.Expired = s.HasExpired(sample.Campaign, sample.Name)
 		// An imported sample was withdrawn if its dataset version's advisory lists it.
 		if d, ok := s.ImportedVersionWith(sample.Campaign, sample.Name); ok && d.IsWithdrawn(sample.Name) {
@@ -224,6 +234,27 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 	return out, nil
 }
 
+// answeredCopies returns the samples that are an imported example with a person's label. Their digests include that label.
+func (c *routes) answeredCopies(ctx context.Context, imported *loop.KeptSample) ([]loop.KeptSample, error) {
+	space := ""
+	c.View(ctx, func(s *state.State) { space = s.QueueSpace(imported.Campaign) })
+	if !imported.Imported || space == "" {
+		return nil, nil
+	}
+
+	sequence := c.Node.Sequence()
+	schema, err := api.Schema(ctx, c.Queries.Query, space, sequence)
+	if err != nil {
+		return nil, err
+	}
+	query := queries.Text("answered_copies", schema, imported.Campaign, imported.Name.Round, imported.Digest.String())
+	digests, err := route.Select[loop.Digest](ctx, c.Queries, query, sequence)
+	if err != nil || len(digests) == 0 {
+		return nil, err
+	}
+	return c.Samples.SamplesByDigest(ctx, digests, sequence)
+}
+
 // explainComponent adds why a round had the component of the named sample. A component is one part of a round: the base
 // distribution, or a slice with a quota of its own.
 func explainComponent(out *api.Made, space *loop.Space, round *loop.Round, name loop.Name) {
@@ -277,22 +308,4 @@ func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 	}
 
 	return all
-}
-
-// trainedOn returns the model versions that are recorded as trained on one of the datasets, and those without a
-// record whose name suggests it: detector@loop.3 was probably trained on loop@3.
-func trainedOn(s *state.State, datasets []string) (recorded, namedAfter []string) {
-	isListed := func(d state.DatasetName) bool { return slices.Contains(datasets, d.String()) }
-	for _, line := range s.ModelLines() {
-		for _, v := range slices.Concat(line.Sealed, line.Open) {
-			name := line.Line + "@" + v.Version
-			switch {
-			case slices.ContainsFunc(v.TrainedOn, isListed):
-				recorded = append(recorded, name)
-			case len(v.TrainedOn) == 0 && slices.Contains(datasets, strings.Replace(v.Version, ".", "@", 1)):
-				namedAfter = append(namedAfter, name)
-			}
-		}
-	}
-	return recorded, namedAfter
 }

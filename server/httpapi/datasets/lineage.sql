@@ -8,3 +8,14 @@ WHERE _digest = $digest_prefix::UBIGINT AND sample = $digest
 GROUP BY ALL
 ORDER BY max(_sequence) DESC
 LIMIT 20
+
+-- name: answered_copies(schema, dataset, version, digest)
+-- The samples that have the name which an imported example has in its dataset's label queue.
+-- example: version = 1
+SELECT DISTINCT digest
+FROM "$schema".samples
+WHERE example IN (
+	SELECT example || '@' || campaign || '@' || round
+	FROM "$schema".samples
+	WHERE campaign = $dataset AND round = $version AND digest = $digest
+)

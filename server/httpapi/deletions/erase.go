@@ -15,6 +15,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/history"
 )
 
 type eraseRequest struct {
@@ -59,6 +60,7 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 	}
 
 	d.Unexamined = unexamined
+	c.View(ctx, func(s *state.State) { d.Trained = slices.Concat(history.TrainedOn(s, d.Datasets)) })
 	return d, err
 }
 

@@ -1,10 +1,12 @@
 package loops
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -111,7 +113,7 @@ func (c *routes) change(ctx context.Context, in *changeRequest) (api.LoopRevisio
 	command := &state.ChangeLoop{Name: in.Name, Revision: in.Body.Revision, Terms: in.Body.Terms}
 	command.Entry = state.LoopEntry{Body: string(body), Author: entry.Author, Reason: strings.TrimSpace(entry.Reason)}
 	if entry.Night != nil {
-		command.Entry.Day = entry.Night.Day
+		command.Entry.Day = entry.Night.Version() // so a replay leaves the earlier decision in the history
 		command.Entry.IsFinal = promotion.IsDecided(entry.Night)
 	}
 
@@ -130,12 +132,29 @@ func check(e *api.LoopEntry, s *promotion.Standing) error {
 		return invalid.Errorf("night", "a night that is %s needs a model", e.Night.State)
 	case e.Night != nil && e.Night.State == api.NightRefused && s.Production() == nil:
 		return loop.Conflict("night", "no model can be refused while none is in production")
+	case e.Night != nil && e.Night.Day > time.Now().UTC().Add(24*time.Hour).Format(time.DateOnly): // any time zone is within a day
+		return invalid.Errorf("night", "the day %s is in the future by the server's clock", e.Night.Day).
+			WithRemedy("correct the clock of the machine that plays the night")
 	case (isChoice || e.Action == api.LoopHold) && strings.TrimSpace(e.Reason) == "":
 		return invalid.Errorf("reason", "the action %s needs a reason", e.Action)
 	case isChoice && s.NightOf(e.Model) == nil:
 		return loop.NotFound("model", "no night has decided on the model %.200q", e.Model)
 	case isDelivery && (s.Production() == nil || s.Production().Model.Name != e.Model):
 		return loop.Conflict("model", "the model %.200q is not in production", e.Model)
+	case e.Night != nil:
+		return checkReplays(e.Night, s)
 	}
 	return nil
+}
+
+// checkReplays rejects a night unless it begins or continues the day's night, or is its next replay.
+func checkReplays(night *api.Night, s *promotion.Standing) error {
+	earlier := cmp.Or(s.NightOn(night.Day), &api.Night{State: api.NightRunning})
+	switch {
+	case night.Replays == earlier.Replays:
+		return nil
+	case night.Replays != earlier.Replays+1 || !promotion.IsDecided(earlier):
+		return loop.Conflict("night", "the night of %s has no decision that the replay %d could follow", night.Day, night.Replays)
+	}
+	return s.CheckReplay(earlier)
 }

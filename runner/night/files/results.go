@@ -1,0 +1,115 @@
+package files
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"hone/api"
+	"hone/internal/filetree"
+	"hone/internal/lists"
+	"hone/runner/project"
+	"hone/verdicts/promotion"
+)
+
+// The files of the last keptNights nights stay, and so do the last keptModels promoted models. Some models stay for good.
+const (
+	keptNights = 7
+	keptModels = 7
+)
+
+// The folders within [Results].
+const (
+	logsDir     = "logs"
+	promotedDir = "promoted"
+	classesDir  = "classes"
+)
+
+// Results is a loop's folder in hone-results. It has {results} and the log of each recent night, and a copy of each
+// recently promoted model.
+type Results struct{ Dir string }
+
+// OfNight returns the folder {results} of a night.
+func (r Results) OfNight(day string) string { return filepath.Join(r.Dir, day) }
+
+// Log returns the path of a night's log.
+func (r Results) Log(day string) string { return filepath.Join(r.Dir, logsDir, day+".log") }
+
+// Production returns the link that leads to the model in production.
+func (r Results) Production() string { return filepath.Join(filepath.Dir(r.Dir), "production") }
+
+func (r Results) copyDir(day string) string { return filepath.Join(r.Dir, promotedDir, day) }
+
+// Promoted returns the path of the copy of a night's model.
+func (r Results) Promoted(n *api.Night) string {
+	return filepath.Join(r.copyDir(n.Day), filepath.Base(n.Model.Path))
+}
+
+func (r Results) classesFile(day string) string { return filepath.Join(r.Dir, classesDir, day+".json") }
+
+// Classes are those of a night's model.
+type Classes struct {
+	// Trained has them by their numbers in {data}.
+	Trained map[int]string
+	// Predicted has them by the numbers that predict writes, as the fixed set's labels have shown. It is nil if predict
+	// writes their names, or if the model has not been tested.
+	Predicted map[int]string `json:",omitempty"`
+}
+
+// SaveClasses keeps the classes of a night's model.
+func (r Results) SaveClasses(day string, classes Classes) error {
+	if err := os.MkdirAll(filepath.Join(r.Dir, classesDir), 0o755); err != nil {
+		return err
+	}
+	return project.WriteState(r.classesFile(day), classes)
+}
+
+// Classes returns the classes of a night's model, which are zero if they were not saved.
+func (r Results) Classes(day string) (classes Classes, err error) {
+	err = new(project.Project).ReadState(r.classesFile(day), &classes)
+	return classes, err
+}
+
+// nightFile matches the names of a night's folders, its log and its classes.
+var nightFile = regexp.MustCompile(`^(?:earlier-\d+-)?(\d{4}-\d\d-\d\d)(?:\.log|\.json|\.partial)?$`)
+
+// Prune deletes the files of the loop's older nights, and its older models, except the lasting ones.
+func (r Results) Prune(s *promotion.Standing) (err error) {
+	daysOf := func(nights []*api.Night) map[string]bool {
+		return lists.Set(lists.Map(nights, func(n *api.Night) string { return n.Day }))
+	}
+	lasting := s.Lasting()
+	for _, n := range lasting { // a model that was never promoted has no copy yet
+		if !filetree.Exists(r.copyDir(n.Day)) && filetree.Exists(n.Model.Path) {
+			if err := r.Keep(n); err != nil {
+				return err
+			}
+		}
+	}
+
+	isOfLoop := daysOf(s.Nights)
+	recent := lastOf(s.Nights, keptNights)
+	withCopies := slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels), lasting)
+	isKeptIn := map[string]map[string]bool{
+		r.Dir:                             daysOf(recent),
+		filepath.Join(r.Dir, logsDir):     daysOf(recent),
+		filepath.Join(r.Dir, promotedDir): daysOf(withCopies),
+		filepath.Join(r.Dir, classesDir):  daysOf(slices.Concat(recent, withCopies)),
+	}
+
+	published := r.published() // a person may have promoted an old model since the history was read
+	for dir, isKept := range isKeptIn {
+		for _, entry := range filetree.Entries(dir) {
+			path := filepath.Join(dir, entry.Name())
+			match := nightFile.FindStringSubmatch(entry.Name())
+			if match != nil && isOfLoop[match[1]] && !isKept[match[1]] && path != published {
+				err = errors.Join(err, filetree.RemoveAll(path))
+			}
+		}
+	}
+	return err
+}
+
+func lastOf(nights []*api.Night, n int) []*api.Night { return nights[max(0, len(nights)-n):] }
