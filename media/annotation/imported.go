@@ -94,7 +94,7 @@ func (m MaskMeaning) ReadImported(members []loop.Member) (*Picture, error) {
 	imageIndex := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(m.Ext) == Image })
 	if imageIndex < 0 {
 		imageIndex = slices.IndexFunc(members, func(m loop.Member) bool {
-			return m.Ext == "bmp" || KindOf("image."+m.Ext) == Image
+			return m.Ext == "bmp" || m.Ext == "image.bmp" || KindOf("image."+m.Ext) == Image
 		})
 	}
 	if imageIndex < 0 {
