@@ -69,6 +69,15 @@ type NightPhotographs struct {
 	CanMeasure   bool   `json:"can_measure,omitempty" doc:"The project has the command predict"`
 	Answers      int    `json:"answers,omitempty" doc:"The answers for recent photographs that measure production"`
 	LastAnswered string `json:"last_answered,omitempty" format:"date" doc:"The day of the newest photograph with an answer"`
+
+	DarkSites []DarkSite `json:"dark_sites,omitempty"`
+}
+
+// DarkSite is a site in the camera's folder whose photographs have stopped, or have lost their brightness.
+type DarkSite struct {
+	CapturedBy string `json:"captured_by" maxLength:"1024" doc:"The name of its folder"`
+	Since      string `json:"since" format:"date" doc:"The first such night"`
+	IsDim      bool   `json:"dim,omitempty" doc:"It still sends photographs"`
 }
 
 // Lead is the accuracy of a classifier minus that of the models in production, on people's weighted answers.

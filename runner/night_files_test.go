@@ -1,20 +1,15 @@
 package runner
 
 import (
-	"bytes"
 	"fmt"
-	"image"
-	"image/png"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"hone/api"
-	"hone/dataio/importing"
 	"hone/internal/lists"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
@@ -32,43 +27,6 @@ func writeFiles(t *testing.T, dir string, files map[string]string) {
 			t.Fatal(err)
 		}
 	}
-}
-
-func TestANightTakesEachWholePhotographOnce(t *testing.T) {
-	var encoded bytes.Buffer
-	_ = png.Encode(&encoded, image.NewGray(image.Rect(0, 0, 8, 8)))
-	whole := encoded.String()
-	camera := files.Camera{Dir: t.TempDir(), StateFile: filepath.Join(t.TempDir(), "camera.json")}
-	take := func(day, wantSaid string, want ...string) {
-		t.Helper()
-		intake, err := camera.Read(t.Context(), day)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := lists.Map(intake.Examples, func(e importing.Prepared) string { return e.Name })
-		said := strings.Join(slices.Concat(intake.Notes, intake.Warnings), " ")
-		if !slices.Equal(got, want) || !strings.Contains(said, wantSaid) || camera.MarkSeen(intake) != nil {
-			t.Errorf("%s: %v, and %q; want %v, and %q", day, got, said, want, wantSaid)
-		}
-	}
-
-	writeFiles(t, camera.Dir, map[string]string{
-		"2024-01-01/old.png": whole, "2025/03/01/a.PNG": whole, "IMG_20250301_0800.png": whole, "2025-03-01/.hidden.png": whole,
-		"2025-03-02/b.png": whole, "2025-03-02/half.png": whole[:40], "20250303/clip.mp4": "film",
-	})
-	take("2025-03-01", "1 photograph from before 2025-02-23", "2025/03/01/a.PNG", "IMG_20250301_0800.png")
-	take("2025-03-02", "2025-03-02/half.png", "2025-03-02/b.png")
-
-	writeFiles(t, camera.Dir, map[string]string{"2025-03-02/half.png": whole, "latest.png": whole})
-	take("2025-03-03", "clip.mp4", "2025-03-02/half.png")
-	for day, want := range map[string]bool{"2025-03-02": false, "2025-03-03": true, "2025-03-04": false} {
-		if got, err := camera.HasImported(day); got != want || err != nil {
-			t.Errorf("the night of %s has imported: %v, %v", day, got, err)
-		}
-	}
-	today := time.Now().Format(time.DateOnly)
-	take(today, "", "latest.png")
-	take(today, "")
 }
 
 // readPredictions returns the photographs a, b and c in the order of their doubt, each with its class. It omits those without

@@ -37,6 +37,7 @@ var (
 	errEndsEarly = errors.New("is truncated")
 	errAwaited   = errors.New("has not been transferred completely")
 	errAbsent    = errors.New("does not exist")
+	errIrregular = errors.New("is not a regular file")
 	errTooLarge  = fmt.Errorf("exceeds a sample's limit of %s", humanize.Size(sample.MaxSampleBytes))
 )
 
@@ -189,7 +190,7 @@ func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 	case info.Size() > sample.MaxSampleBytes:
 		return errTooLarge
 	case !info.Mode().IsRegular():
-		return errors.New("is not a regular file")
+		return errIrregular
 	case info.Size() == 0 && (folder.IsBinaryFormat(file.Path) || (example.Files == nil && isDocument(file.Path))):
 		return errEmpty
 	}
@@ -204,7 +205,7 @@ func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 	content, err := s.read(file.Path)
 	switch {
 	case err != nil:
-		return unreadable(err)
+		return Unreadable(err)
 	case len(content) > 0 && len(bytes.TrimRight(content, "\x00")) == 0: // some programs reserve the space first
 		return errOnlyZeros
 	case example.Files != nil && isDocument(file.Path) && len(bytes.TrimSpace(content)) == 0: // it says "no labels"
@@ -234,16 +235,17 @@ func (s *Source) checkMedia(file loop.Member) error {
 func (s *Source) checkReadable(name string) error {
 	file, err := s.files().Open(name)
 	if err != nil {
-		return unreadable(err)
+		return Unreadable(err)
 	}
 	return file.Close()
 }
 
-func unreadable(err error) error {
+// Unreadable wraps [ErrUnreadable] and the cause of a failed system call, without its path.
+func Unreadable(err error) error {
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathErr.Err
 	}
-	return fmt.Errorf("cannot be read: %w", err)
+	return fmt.Errorf("%w: %w", ErrUnreadable, err)
 }
 
 // checkOf returns the function that checks a file's content, or nil. A document that is an example's only file is a

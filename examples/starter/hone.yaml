@@ -13,7 +13,7 @@ setup: python3 simulate.py # writes photos and test; remove this line when you h
 
 # hone night uses the lines below.
 nightly:
-  photographs: camera # the camera's folder, with a folder for each day or without
+  photographs: camera # the camera's folder; it may have a folder for each site and day
   samples: 100        # new samples each night
   ask: 5              # labels a night, on average
   # encoder: facebook/dinov2-small # learns from unlabelled photographs; needs PyTorch

@@ -74,7 +74,12 @@ const sourceMark = "@source:"
 
 // examplesKey is the part of an alert's key that names the series. The series of all measures share it.
 func (s *Series) examplesKey() string {
-	return s.Task + "/" + s.pattern + humanize.Optional(sourceMark+"%s", hex.EncodeToString([]byte(s.Source)))
+	return s.Task + "/" + s.pattern + SourceKey(s.Source)
+}
+
+// SourceKey returns the part of an alert's key that names a camera or site.
+func SourceKey(source string) string {
+	return humanize.Optional(sourceMark+"%s", hex.EncodeToString([]byte(source)))
 }
 
 // SourceOf returns the camera or site in an alert's key, or "".

@@ -20,17 +20,23 @@ import (
 // class or text, because no reader accepts such a folder. No answer may stop the loop.
 func readAnswers(s *session, photographs []*plan.Photograph) (*labelled.Set, error) {
 	// To a detector, an image with none of the classes is a background.
-	var usable, unsuitable []*plan.Photograph
+	var usable, unsuitable, undecodable []*plan.Photograph
 	isTaken := map[string]bool{}
 	for _, p := range photographs {
 		switch {
 		case isTaken[p.Path]:
+		case p.Fault != "":
+			undecodable = append(undecodable, p)
 		case labelled.CheckAnswer(s.ws.Script.Format, *p.Answer) != nil:
 			unsuitable = append(unsuitable, p)
 		case !p.Answer.None || s.isDetector():
 			usable = append(usable, p)
 		}
 		isTaken[p.Path] = true
+	}
+	if len(undecodable) > 0 {
+		s.notef("Left out %s for a photograph that Hone cannot train on. For example, %s %s.",
+			humanize.Count(len(undecodable), "answer"), undecodable[0].Example, undecodable[0].Fault)
 	}
 	if len(unsuitable) > 0 {
 		s.ws.Warnf("Left out %s of a kind that the format %s cannot use, such as that for %s. "+

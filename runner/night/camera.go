@@ -3,12 +3,12 @@ package night
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/dataio/importing"
+	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -25,24 +25,36 @@ const photographsExpireIn = "30d"
 type camera struct{ *session }
 
 func (c *camera) folder() *files.Camera {
-	return &files.Camera{Dir: c.ws.Nightly.Photographs, StateFile: filepath.Join(c.stateDir, "camera.json")}
+	return &files.Camera{Dir: c.ws.Nightly.Photographs, StateDir: c.stateDir}
 }
 
-func (c *camera) HasImported(day string) (bool, error) { return c.folder().HasImported(day) }
+func (c *camera) HasImported(day string) (bool, error) { return c.folder().HasImported(day), nil }
+
+func (c *camera) DarkSites() []api.DarkSite { return c.folder().DarkSites() }
 
 func (c *camera) Import(ctx context.Context, day string, isRequired bool) error {
+	folder := c.folder()
+	if isRequired && !filetree.IsDir(folder.Dir) {
+		return c.ws.KeyErrorf("nightly: photographs: there is no folder %s", folder.Dir)
+	}
 	gone, err := erased.Load(ctx, c.ws.Client)
 	if err != nil {
 		return err
 	}
-	folder := c.folder()
 	folder.IsErased = gone.Has
+	folder.Imported = func() ([]loop.Digest, error) { return c.imported(ctx) }
 	intake, err := folder.Read(ctx, day)
 	if err != nil {
 		return c.ws.KeyErrorf("nightly: photographs: %w", err)
 	}
-	c.notes = append(c.notes, intake.Notes...)
-	c.ws.Keep(intake.Warnings...)
+	defer intake.Close()
+
+	// The result has the account too, but a night that fails has only its log.
+	notes, warnings := intake.Account.Describe(folder.Dir)
+	said := humanize.Printable(strings.Join(slices.Concat(notes, warnings), " "))
+	if said != "" {
+		c.ws.Notef("%s", said)
+	}
 
 	if len(intake.Examples) > 0 {
 		options := api.Import{
@@ -61,10 +73,31 @@ func (c *camera) Import(ctx context.Context, day string, isRequired bool) error 
 		return err
 	}
 	if latest.Version == 0 && isRequired {
-		return c.ws.KeyErrorf("nightly: photographs: %s has no photographs up to %s.%s", folder.Dir, day,
-			humanize.Optional(" %s", strings.Join(slices.Concat(intake.Notes, intake.Warnings), " ")))
+		return c.ws.KeyErrorf("nightly: photographs: %s has no photographs up to %s.%s", folder.Dir, day, humanize.Optional(" %s", said))
 	}
-	return folder.MarkSeen(intake)
+	return intake.MarkSeen()
+}
+
+// imported returns the digests of the photographs that the server has.
+func (c *camera) imported(ctx context.Context) (digests []loop.Digest, _ error) {
+	for row, err := range files.RowsOfVersions(ctx, c.ws.Client, c.photographsName()) {
+		if err != nil {
+			return nil, err
+		}
+		digests = append(digests, row.Digest)
+	}
+	return digests, nil
+}
+
+// report adds the account of tonight's files to the notes and the warnings, and returns it. It may be nil.
+func (c *camera) report() *files.Account {
+	account := c.folder().Account(c.day)
+	if account != nil {
+		notes, warnings := account.Describe(c.ws.Nightly.Photographs)
+		c.notes = append(notes, c.notes...)
+		c.ws.Keep(warnings...)
+	}
+	return account
 }
 
 func (c *camera) Latest(ctx context.Context) (api.Dataset, error) {

@@ -12,14 +12,20 @@ import (
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
+	"hone/runner/userdata/erased"
 )
 
 // labelQueue implements [steps.Labels].
 type labelQueue struct{ *session }
 
 func (q *labelQueue) Collect(ctx context.Context) error {
-	warning, err := q.sorting().Collect(ctx, q.ws.Client, q.name, q.photographsName())
-	if warning != "" {
+	gone, err := erased.Load(ctx, q.ws.Client)
+	if err != nil {
+		return err
+	}
+	queue := files.Queue{Client: q.ws.Client, Space: q.name, Dataset: q.photographsName(), IsErased: gone.Has}
+	warnings, err := q.sorting().Collect(ctx, queue)
+	for _, warning := range warnings {
 		q.ws.WarnNow(humanize.Printable(warning))
 	}
 	return err
@@ -97,7 +103,7 @@ func (q *labelQueue) offerForSorting(
 	for _, p := range open {
 		paths[p.Example] = p.Path
 	}
-	if err := q.sorting().Offer(paths, classes); err != nil {
+	if err := q.sorting().Offer(lists.SortedValues(paths), classes); err != nil {
 		return err
 	}
 	if err := q.ws.Client.RecordExport(ctx, q.name, "a night", lists.SortedKeys(paths), false /* asTasks */); err != nil {

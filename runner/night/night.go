@@ -36,6 +36,8 @@ type Result struct {
 	// IsRepeated is set if an earlier command has finished the night.
 	IsRepeated bool            `json:"repeated,omitempty"`
 	Loop       api.LoopSummary `json:"loop"`
+	// Files accounts for the files in the camera's folder, unless a later night has read that folder.
+	Files *files.Account `json:"files,omitempty"`
 	// Sorting is the folder in which people can sort the photographs to label, if there is one.
 	Sorting  string   `json:"sorting_folder,omitempty"`
 	Notes    []string `json:"notes"`
@@ -134,6 +136,7 @@ func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show f
 
 	s.ws.StopReporting()
 	result := &Result{Night: *night, IsRepeated: isRepeated, Loop: *summary}
+	result.Files = (&camera{s}).report()
 	result.Notes = append([]string{}, s.notes...)
 	result.Warnings = append([]string{}, s.ws.Warnings()...)
 	result.Sorting = s.mentionSorting(result.Loop.Steps)
@@ -175,6 +178,7 @@ func tidy(ctx context.Context, s *session, h *plan.History) {
 	// No erasure would reach the embeddings of a removed encoder, or the copies in folders that only 0.7 has updated.
 	isCurrent := func(name string) bool {
 		isOld := strings.HasPrefix(name, "hone-random") || name == "chosen-images" || strings.HasPrefix(name, "tonight")
+		isOld = isOld || name == "sorting.json"
 		return !isOld && (name != filepath.Base(s.embeddings().Dir) || s.ws.Nightly.Encoder != "")
 	}
 	err := errors.Join(s.results.Prune(h.Standing), filetree.Prune(s.stateDir, isCurrent))

@@ -47,12 +47,8 @@ func (p *projectCopy) Identify() (runner, edit string, _ error) {
 	return p.state.Runner, edit, project.WriteState(p.stateFile(), p.state)
 }
 
-// Forget keeps the record of the files in to-label, which people may have sorted.
 func (p *projectCopy) Forget() error {
-	return filetree.Prune(p.stateDir, func(name string) bool {
-		path := filepath.Join(p.stateDir, name)
-		return path == p.stateFile() || path == p.sorting().StateFile
-	})
+	return filetree.Prune(p.stateDir, func(name string) bool { return name == filepath.Base(p.stateFile()) })
 }
 
 func (p *projectCopy) SetUp(ctx context.Context) error {

@@ -38,7 +38,7 @@ func loadAlert(r *request) (page, error) {
 		QueryURL:   withQuery("/sql", url.Values{"q": {a.Examples}}),
 		Actions:    r.alertActions(a),
 	}
-	if a.CapturedBy != "" {
+	if a.CapturedBy != "" && a.ModelLine != "" {
 		v.InspectURL = withQuery(historyURL(a.ModelLine), url.Values{"space": {a.Space}, "source": {a.CapturedBy}})
 	}
 	if a.Status == api.AlertOpen {

@@ -298,7 +298,7 @@ func TestAnErasedPhotographDoesNotReturnFromTheCameraC35(t *testing.T) {
 
 	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(2))
 
-	requireOutput(t, stdout, "29 new photographs", "the server has erased", "2025-03-02/7.png")
+	requireOutput(t, stdout, "0 new photographs", "29 photographs that a night has seen", "the server has erased", "2025-03-02/7.png")
 }
 
 func TestNoAnswerStopsTheLoop(t *testing.T) {

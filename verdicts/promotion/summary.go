@@ -64,7 +64,7 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 		add("photographs", "hone night --check", "The loop %s has had no new photographs for %d nights. Check the camera and its folder.",
 			name, nights)
 	}
-	return problems
+	return append(problems, s.siteProblems(name)...)
 }
 
 func (s *Standing) nightsWithoutPhotographs() (count int) {

@@ -111,19 +111,28 @@ func walk(files fs.FS, visit func(file string) error, visitHidden func(file stri
 		case err != nil:
 			return err
 		case file == ".": // the root is not hidden
-		case strings.HasPrefix(base, "."), slices.Contains(systemFolders, strings.ToLower(base)):
+		case IsHidden(base):
 			if entry.IsDir() {
 				return fs.SkipDir
 			}
 			visitHidden(file)
-		case entry.IsDir(), slices.Contains(systemFiles, strings.ToLower(base)), strings.HasPrefix(base, "~$"):
-			// There is nothing to visit. Names with ~$ are the lock files of Microsoft Office.
+		case entry.IsDir(), IsSystemFile(base): // there is nothing to visit
 		default:
 			activity.CountFile()
 			return visit(file)
 		}
 		return nil
 	})
+}
+
+// IsHidden reports whether [Walk] skips a file or folder of that name as hidden, or as a system's folder.
+func IsHidden(name string) bool {
+	return strings.HasPrefix(name, ".") || slices.Contains(systemFolders, strings.ToLower(name))
+}
+
+// IsSystemFile reports whether [Walk] skips a file of that name. Names with ~$ are the lock files of Microsoft Office.
+func IsSystemFile(name string) bool {
+	return slices.Contains(systemFiles, strings.ToLower(name)) || strings.HasPrefix(name, "~$")
 }
 
 // systemFolders hold the thumbnails, snapshots and deleted files of operating systems and network drives.

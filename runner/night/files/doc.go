@@ -1,6 +1,7 @@
 // Package files has the files of a project's nightly loop. Package night uses them.
 //
-//   - camera.go: the new photographs in the camera's folder
+//   - camera.go: the new photographs in the camera's folder. walk.go lists it, memory.go knows the files of earlier
+//     nights, dates.go reads days and sites from paths, sites.go finds dark sites, and account.go reports the result
 //   - images.go: copies of imported photographs, and of the answers to label requests
 //   - predictions.go: a model's class and margin for each photograph
 //   - embeddings.go: the teacher's embeddings, and the pretrained encoder that makes them

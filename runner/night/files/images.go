@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"image"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,10 +18,14 @@ import (
 	"github.com/google/renameio/v2"
 
 	"hone/api"
+	"hone/api/queuename"
+	"hone/dataio/importing"
 	"hone/internal/filetree"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/imagefile"
+	"hone/runner/generation/request"
 	"hone/runner/night/plan"
 	"hone/runner/project"
 	"hone/spec/usage"
@@ -50,6 +55,35 @@ func Rows(ctx context.Context, client *api.Client, dataset string) (rows []api.R
 	return rows, nil
 }
 
+// RowsOfVersions yields the samples of all versions of an imported dataset, the newest version first. Their examples have
+// the names of the label queue.
+func RowsOfVersions(ctx context.Context, client *api.Client, dataset string) iter.Seq2[api.Row, error] {
+	isAbsent := func(err error) bool { return errors.Is(err, loop.ErrNotFound) || request.IsGone(err) }
+	return func(yield func(api.Row, error) bool) {
+		versions, err := client.DatasetVersions(ctx, dataset)
+		if err != nil && !isAbsent(err) {
+			yield(api.Row{}, err)
+			return
+		}
+		lists.SortByDescending(versions, func(d api.Dataset) int { return d.Version })
+		for _, version := range versions {
+			rows, err := Rows(ctx, client, humanize.Versioned(dataset, version.Version))
+			if err != nil && !isAbsent(err) { // it may just have expired
+				yield(api.Row{}, err)
+				return
+			}
+			for _, row := range rows {
+				if !strings.HasSuffix(dataset, queuename.Awaited("")) {
+					row.Example = queuename.Example{Name: row.Example, Dataset: dataset, Version: version.Version}.String()
+				}
+				if !yield(row, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // Images is a folder with copies of photographs, and nothing else. Its index lies beside it.
 type Images struct{ Dir string }
 
@@ -57,14 +91,15 @@ type Images struct{ Dir string }
 type indexEntry struct {
 	// File is its name in the folder. The other fields are those of [plan.Photograph].
 	File, Content string
+	Fault         string `json:",omitempty"`
 	Side          int
 	Answer        *api.Label
 }
 
 func (m Images) indexFile() string { return m.Dir + ".json" }
 
-// Update makes the folder hold exactly some photographs, and sets their Path, Content and Side. Those of a dataset of answers
-// also get their Answer. It downloads only those that it lacks. A file's name has the photograph's day and digest.
+// Update makes the folder hold exactly some photographs, and sets their Path, Content, Side and Fault. Those of a dataset of
+// answers also get their Answer. It downloads only those that it lacks. A file's name has the photograph's day and digest.
 func (m Images) Update(ctx context.Context, client *api.Client, photographs []*plan.Photograph) error {
 	known := map[string]indexEntry{}
 	_ = new(project.Project).ReadState(m.indexFile(), &known) // a damaged index costs only a download
@@ -106,6 +141,7 @@ func (m Images) Update(ctx context.Context, client *api.Client, photographs []*p
 		p.Path = filepath.Join(m.Dir, entry.File)
 		p.Content = entry.Content
 		p.Side = entry.Side
+		p.Fault = entry.Fault
 		p.Answer = cmp.Or(entry.Answer, p.Answer)
 	}
 	err := filetree.Prune(m.Dir, func(name string) bool { return isWanted[name] })
@@ -122,7 +158,10 @@ func (m Images) write(stem string, sample *api.Sample) (entry indexEntry, _ erro
 	entry.Content = fmt.Sprintf("%x", sha256.Sum256(picture.Bytes))
 	entry.Side = max(config.Width, config.Height)
 
+	// The nights of 0.7 have imported files that Hone cannot decode. An answer is kept for good, so it gets the whole check.
+	fault := importing.CheckHeader(picture.Bytes)
 	if stored := sample.Member("answer.json"); stored != nil {
+		_, fault = importing.DecodePhotograph(picture.Bytes)
 		entry.Answer = new(api.Label)
 		if err := json.Unmarshal(stored, entry.Answer); err != nil {
 			return entry, err
@@ -132,6 +171,9 @@ func (m Images) write(stem string, sample *api.Sample) (entry indexEntry, _ erro
 		}
 		entry.Answer.None = entry.Answer.Class == "" && entry.Answer.Annotation == nil
 		entry.Answer.Example = entry.File
+	}
+	if fault != nil {
+		entry.Fault = fault.Error()
 	}
 	return entry, renameio.WriteFile(filepath.Join(m.Dir, entry.File), picture.Bytes, 0o644)
 }

@@ -1,21 +1,31 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
+
+	"golang.org/x/text/unicode/norm"
 
 	"hone/api"
 	"hone/api/queuename"
+	"hone/dataio/importing"
+	"hone/dataio/importing/folder"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/evidence"
+	"hone/loop/sample"
+	"hone/media/imagefile"
 	"hone/runner/project"
 )
 
@@ -26,16 +36,16 @@ const (
 	sortingAuthor = "a sorted folder"
 )
 
-// Sorting is a folder in which people label photographs by moving each into the folder of its class.
-type Sorting struct {
-	Dir string
-	// StateFile has the queue's name for each copy, by the digest of its content. People may rename the copies.
-	StateFile string
-}
+// Sorting is a folder in which people label photographs by moving each into the folder of its class. It has no state: the
+// server's digests say which example a file is, so the labels survive the loss of any other file.
+type Sorting struct{ Dir string }
 
-func (s *Sorting) readCopies() (map[string]string, error) {
-	copies := map[string]string{}
-	return copies, new(project.Project).ReadState(s.StateFile, &copies)
+// Queue is the label queue for which a [Sorting] has copies.
+type Queue struct {
+	Client         *api.Client
+	Space, Dataset string
+	// IsErased recognises a photograph that the server has erased (C35).
+	IsErased func([]loop.Member) bool
 }
 
 // DigestOfFile returns the SHA-256 of a file.
@@ -44,33 +54,33 @@ func DigestOfFile(path string) (string, error) {
 	return fmt.Sprintf("%x", sha256.Sum256(content)), err
 }
 
-// Offer copies photographs into the folder. files has their paths, by their names in the queue.
-func (s *Sorting) Offer(files map[string]string, classes []string) error {
-	copies, err := s.readCopies()
-	if err != nil {
-		return err
-	}
-	for _, class := range append(classes, noneFolder) {
+// Offer copies files of [Images] into the folder.
+func (s *Sorting) Offer(paths, classes []string) error {
+	err := makeSharedDir(s.Dir)
+	for _, class := range append(slices.Clip(classes), noneFolder) {
 		if filepath.IsLocal(class) && filepath.Base(class) == class {
-			err = errors.Join(err, os.MkdirAll(filepath.Join(s.Dir, class), 0o777))
+			err = errors.Join(err, makeSharedDir(filepath.Join(s.Dir, class)))
 		}
 	}
-
-	for example, path := range files {
-		digest, readErr := DigestOfFile(path)
-		err = errors.Join(err, readErr)
-		copies[digest] = example
-	}
-	if err := errors.Join(err, project.WriteState(s.StateFile, copies)); err != nil {
-		return err
-	}
-
-	for _, path := range files {
+	for _, path := range paths {
 		if target := filepath.Join(s.Dir, filepath.Base(path)); !project.Exists(target) {
 			err = errors.Join(err, filetree.Copy(path, target))
 		}
 	}
 	return err
+}
+
+// makeSharedDir makes a folder that its group may change, if that group may read it. A scheduler runs the nights as
+// another user than the people who sort.
+func makeSharedDir(dir string) error {
+	const groupReads, groupWrites = 0o040, 0o020
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	if info, err := os.Stat(dir); err == nil && info.Mode()&groupReads != 0 {
+		_ = os.Chmod(dir, info.Mode()|groupWrites) // a person may own the folder
+	}
+	return nil
 }
 
 // MentionSorting adds the folder to the step that asks for the labels of a dataset's queue. The server, which writes the
@@ -83,111 +93,217 @@ func MentionSorting(steps []api.LoopStep, dataset, folder string) {
 	}
 }
 
+// copyName matches the name that [Images] gives a copy. Its group is the start of the sample's digest.
+var copyName = regexp.MustCompile(`\d{4}-\d\d-\d\d_([0-9a-f]{16})`)
+
+// placedFile is a file in the folder.
+type placedFile struct {
+	// name is relative to the folder. class is the name of its subfolder, or "" if it has not been sorted.
+	name, class string
+	// content is the key of the sample that the file is, and named that of the one after which it is named. People may
+	// rename a copy, or save it again.
+	content, named key
+	isErased       bool
+}
+
+// collection is one call of [Sorting.Collect].
+type collection struct {
+	Queue
+	dir string
+	// classes has those of all requests, and noneFolder. isOpen has an entry for each example of all requests.
+	classes []string
+	isOpen  map[string]bool
+	// unused has the files that give no label, by the reason.
+	unused map[string][]string
+}
+
 // Collect records the labels of the sorted copies, and deletes the copies that need no label any more. It never deletes
-// another file. It returns a warning about the files that it cannot use, or "".
-func (s *Sorting) Collect(ctx context.Context, client *api.Client, space, dataset string) (warning string, _ error) {
-	copies, err := s.readCopies()
-	if err != nil || len(copies) == 0 {
-		return "", err
+// another file, and no file makes it fail. It returns warnings about the files that it cannot use.
+func (s *Sorting) Collect(ctx context.Context, queue Queue) (warnings []string, _ error) {
+	c := &collection{Queue: queue, dir: s.Dir, unused: map[string][]string{}}
+	if err := c.run(ctx); err != nil {
+		return nil, err
 	}
-	queue, err := client.LabelQueue(ctx, space, dataset, false /* expired */)
-	if err != nil {
-		return "", err
+	for _, reason := range lists.SortedKeys(c.unused) {
+		warnings = append(warnings, fmt.Sprintf("In %s, the night cannot use %s: %s.", s.Dir,
+			humanize.List(humanize.Abbreviate(c.unused[reason], maxShown)), reason))
 	}
-	isOpen := map[string]bool{}
-	for _, item := range queue.Examples {
-		isOpen[item.Example] = item.At == ""
-	}
-
-	placed, err := s.list()
-	if err != nil {
-		return "", err
-	}
-	var unused []string
-	remaining := map[string]string{}
-	for _, digest := range lists.SortedKeys(placed) {
-		paths := placed[digest]
-		example, isCopy := copies[digest]
-		classes := s.classesOf(paths)
-
-		var problem error
-		switch {
-		case !isCopy:
-			problem = errors.New("no night has asked for it")
-		case len(classes) > 1:
-			problem = errors.New("it is in the folders " + humanize.List(classes))
-		case len(classes) == 1:
-			problem = record(ctx, client, space, example, classes[0])
-			if problem != nil && !isRefusal(problem) {
-				return "", problem
-			}
-			if problem != nil && isErased(ctx, client, space, dataset, example) {
-				problem = nil
-			}
-		}
-
-		if problem != nil {
-			unused = append(unused, fmt.Sprintf("%s (%v)", paths[0], problem))
-		}
-		if problem != nil || (len(classes) == 0 && isOpen[example]) {
-			if isCopy {
-				remaining[digest] = example
-			}
-			continue
-		}
-		for _, path := range paths {
-			if err := os.Remove(path); err != nil {
-				return "", err
-			}
-		}
-	}
-
-	if len(unused) > 0 {
-		warning = "Move or delete these files, which give no label: " + strings.Join(humanize.Abbreviate(unused, 3), "; ") +
-			". They do not affect the other answers."
-	}
-	return warning, project.WriteState(s.StateFile, remaining)
+	return lists.Head(warnings, maxReasons), nil
 }
 
-// list returns the paths of the folder's files, by the digest of their content.
-func (s *Sorting) list() (map[string][]string, error) {
-	placed := map[string][]string{}
-	for path, entry := range filetree.Walk(s.Dir) {
-		if !entry.Type().IsRegular() || strings.HasPrefix(entry.Name(), ".") {
-			continue
+func (c *collection) leave(reason string, placed ...placedFile) {
+	for _, file := range placed {
+		c.unused[reason] = append(c.unused[reason], file.name)
+	}
+}
+
+func (c *collection) remove(placed ...placedFile) {
+	for _, file := range placed {
+		if err := os.Remove(filepath.Join(c.dir, file.name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			c.leave("it is no longer needed, but cannot be deleted", file)
 		}
-		digest, err := DigestOfFile(path)
+	}
+}
+
+func (c *collection) run(ctx context.Context) error {
+	placed := c.list()
+	c.remove(lists.Filter(placed, func(f placedFile) bool { return f.isErased })...)
+	placed = slices.DeleteFunc(placed, func(f placedFile) bool { return f.isErased })
+	if len(placed) == 0 {
+		return nil
+	}
+
+	err := c.readQueue(ctx)
+	if errors.Is(err, loop.ErrNotFound) {
+		sorted := lists.Filter(placed, func(f placedFile) bool { return f.class != "" })
+		c.leave(notAsked, sorted...)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	examples, err := c.identify(ctx, placed)
+	if err != nil {
+		return err
+	}
+
+	copies := map[string][]placedFile{} // by example
+	for _, file := range placed {
+		switch example := cmp.Or(examples[file.content], examples[file.named]); {
+		case example != "":
+			copies[example] = append(copies[example], file)
+		case file.class == "" && file.content == file.named: // its photograph has expired
+			c.remove(file)
+		default:
+			c.leave(notAsked, file)
+		}
+	}
+	for _, example := range lists.SortedKeys(copies) {
+		if err := c.settle(ctx, example, copies[example]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const notAsked = "no night on this server has asked for it. Move it to the folder under the key labels, or delete it"
+
+// list returns the folder's files, without those that hone import skips.
+func (c *collection) list() (placed []placedFile) {
+	entries := func(dir string) []fs.DirEntry { return filetree.Entries(filepath.Join(c.dir, dir)) }
+	_ = folder.Walk(tree{root: c.dir, list: entries}, func(name string) error { // the folder may be missing
+		file := placedFile{name: name}
+		if dir := filepath.Dir(name); dir != "." {
+			file.class = dir
+		}
+		content, err := importing.ReadPhotograph(filepath.Join(c.dir, name))
 		if err != nil {
-			return nil, err
+			c.leave("it "+err.Error(), file)
+			return nil //nolint:nilerr // the other files count
 		}
-		placed[digest] = append(placed[digest], path)
-	}
-	return placed, nil
+
+		members := []loop.Member{{Ext: extensionOf(name), Bytes: content}}
+		digest, _ := sample.SampleDigest(members) // a file with an invalid extension is no copy
+		file.content = keyOf(digest)
+		if match := copyName.FindStringSubmatch(filepath.Base(name)); match != nil && imagefile.HasExtension(name) {
+			file.named = parseKey(match[1])
+		}
+		file.isErased = c.IsErased(members)
+		placed = append(placed, file)
+		return nil
+	})
+	return placed
 }
 
-// classesOf returns the folders into which some files have been sorted.
-func (s *Sorting) classesOf(paths []string) (classes []string) {
-	for _, path := range paths {
-		if class, _ := filepath.Rel(s.Dir, filepath.Dir(path)); class != "." {
-			classes = lists.AppendUnique(classes, class)
-		}
+func (c *collection) readQueue(ctx context.Context) error {
+	all, err := c.Client.LabelQueue(ctx, c.Space, c.Dataset, true /* expired */)
+	if err != nil {
+		return err
 	}
-	return classes
+	current, err := c.Client.LabelQueue(ctx, c.Space, c.Dataset, false /* expired */)
+
+	c.classes = lists.AppendUnique(all.Classes, noneFolder)
+	c.isOpen = map[string]bool{}
+	for _, item := range all.Examples {
+		c.isOpen[item.Example] = false
+	}
+	for _, item := range current.Examples {
+		c.isOpen[item.Example] = item.At == ""
+	}
+	return err
 }
 
-func record(ctx context.Context, client *api.Client, space, example, class string) error {
+// identify returns the requested examples by their keys. It reads the newest versions until it knows all files. The
+// server keeps the photographs that are out for labelling in another dataset once their versions have expired.
+func (c *collection) identify(ctx context.Context, placed []placedFile) (map[key]string, error) {
+	examples := map[key]string{}
+	unknown := slices.Clone(placed)
+	for _, dataset := range []string{c.Dataset, queuename.Awaited(c.Dataset)} {
+		for row, err := range RowsOfVersions(ctx, c.Client, dataset) {
+			if err != nil {
+				return nil, err
+			}
+			found := keyOf(row.Digest)
+			if _, isRequested := c.isOpen[row.Example]; !isRequested || examples[found] != "" {
+				continue
+			}
+			examples[found] = row.Example
+			unknown = slices.DeleteFunc(unknown, func(f placedFile) bool { return f.content == found || f.named == found })
+			if len(unknown) == 0 {
+				return examples, nil
+			}
+		}
+	}
+	return examples, nil
+}
+
+// settle records the label that the copies of an example give, and deletes them unless they are still needed.
+func (c *collection) settle(ctx context.Context, example string, copies []placedFile) error {
+	sorted := lists.Filter(copies, func(f placedFile) bool { return f.class != "" })
+	classes := lists.SortedKeys(lists.Set(lists.Map(sorted, func(f placedFile) string { return c.classOf(f.class) })))
+	switch {
+	case len(classes) > 1:
+		c.leave("it is in the folders "+humanize.List(classes), sorted[0])
+	case len(classes) == 1 && len(c.classes) > 1 && !slices.Contains(c.classes, classes[0]):
+		c.leave(c.explainClass(classes[0]), sorted...)
+	case len(classes) == 1:
+		err := c.record(ctx, example, classes[0])
+		if isRefusal(err) {
+			c.leave(err.Error(), sorted...)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		c.remove(copies...)
+	case !c.isOpen[example]:
+		c.remove(copies...)
+	}
+	return nil
+}
+
+// classOf returns the class of which a folder's name is a spelling, or else that name.
+func (c *collection) classOf(dir string) string {
+	composed := lists.Map(c.classes, norm.NFC.String) // macOS writes accents as separate characters
+	if match := evidence.MatchClasses(composed, []string{norm.NFC.String(dir)})[0]; match >= 0 {
+		return c.classes[match]
+	}
+	return dir
+}
+
+func (c *collection) explainClass(unknown string) string {
+	return fmt.Sprintf("%q is none of the classes %s. To add it, make the generator draw it, and add its folder to the test "+
+		"images, or its name to the key classes. The files can stay, and count from the second night after that",
+		unknown, humanize.List(humanize.Abbreviate(c.classes, maxNamed)))
+}
+
+func (c *collection) record(ctx context.Context, example, class string) error {
 	label := api.Label{Example: example, Class: class}
 	if class == noneFolder {
 		label = api.Label{Example: example, None: true}
 	}
-	_, err := client.RecordLabels(ctx, space, api.Labels{Labels: []api.Label{label}, Author: sortingAuthor})
+	_, err := c.Client.RecordLabels(ctx, c.Space, api.Labels{Labels: []api.Label{label}, Author: sortingAuthor})
 	return err
-}
-
-// isErased reports whether an example that was asked for is in no request any more, not even in an expired one.
-func isErased(ctx context.Context, client *api.Client, space, dataset, example string) bool {
-	queue, err := client.LabelQueue(ctx, space, dataset, true /* expired */)
-	return err == nil && !slices.ContainsFunc(queue.Examples, func(item api.LabelledItem) bool { return item.Example == example })
 }
 
 // isRefusal reports whether the server has rejected a label, as for an unknown class or another person's answer.

@@ -40,6 +40,8 @@ type Photograph struct {
 
 	// Path is that of its copy, if it has been fetched tonight.
 	Path string `json:"-"`
+	// Fault says why Hone cannot train on its fetched file, as in "is truncated", or is "".
+	Fault string `json:"-"`
 	// IsAsked is set if it has an answer or an open request.
 	IsAsked bool       `json:"-"`
 	Answer  *api.Label `json:"-"`

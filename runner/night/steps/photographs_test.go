@@ -111,6 +111,8 @@ func (w *world) Latest(context.Context) (latest api.Dataset, _ error) {
 	return latest, w.do("find the photographs", nil)
 }
 
+func (w *world) DarkSites() []api.DarkSite { return nil }
+
 func (w *world) Alerts(context.Context) (alerts []string, _ error) {
 	if w.today.alert != "" {
 		alerts = []string{w.today.alert}

@@ -73,7 +73,7 @@ func (a *attempt) correctProduction(ctx context.Context) error {
 // guess applies the guard to the teacher's beliefs, and returns the photographs that tonight's model gets with a guess.
 func (a *attempt) guess(ctx context.Context, unlabelled plan.Log, beliefs *plan.Beliefs) (plan.Log, error) {
 	a.night.Teacher = a.log.Teach(a.night.Day, unlabelled, beliefs)
-	guessed := lists.Filter(unlabelled, func(p *plan.Photograph) bool { return p.Guess != "" })
+	guessed := lists.Filter(unlabelled, func(p *plan.Photograph) bool { return p.Guess != "" && p.Fault == "" })
 	guessed, err := a.world.Photographs.WithoutTestImages(ctx, guessed)
 	if err != nil {
 		return nil, err

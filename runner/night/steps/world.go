@@ -53,6 +53,8 @@ type Camera interface {
 	Import(ctx context.Context, day string, isRequired bool) error
 	// Latest returns the newest version of the dataset, which is zero if there is none.
 	Latest(ctx context.Context) (api.Dataset, error)
+	// DarkSites returns the sites in the folder that were dark at the last import.
+	DarkSites() []api.DarkSite
 	// Alerts returns the IDs of the open alerts on the photographs.
 	Alerts(ctx context.Context) ([]string, error)
 }
