@@ -39,12 +39,21 @@ func (r *reading) findClasses(head string) error {
 		r.useFactor(factor)
 	}
 	classes.Add(numbered...)
+	if r.HasClassNames {
+		r.expectNames()
+	}
 
 	if r.folders != nil {
 		r.noteGroundTruth(r.folders)
 		r.useFolders(r.folders)
 	}
 	return nil
+}
+
+// expectNames keeps a class such as 7 from being read as a class's number.
+func (r *reading) expectNames() {
+	r.reader.Classes.Numberings = nil
+	r.reader.Classes.IsStated = false
 }
 
 // useFolders makes class folders the ground truth.

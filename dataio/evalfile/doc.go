@@ -14,6 +14,7 @@
 //	any other table                  examples.go      an example for each row
 //
 // Before that, selection.go may select rows, and join the logs of several tasks, and inspect.go may convert scores.
+// ranks.go turns a classifier's scores into predictions.
 // Predictions get their labels in labels.go and truth_table.go, and omissions.go adds a failure for each example
 // of the ground truth that the file omits.
 //

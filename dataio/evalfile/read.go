@@ -50,6 +50,8 @@ type Options struct {
 	IsImported bool
 	// Classes lists the classes in the order of their numbers, if the user has stated it.
 	Classes []string
+	// HasClassNames is set if the file has the classes' names, even where those are numbers.
+	HasClassNames bool
 	// SkipsUnlabelled leaves out the rows of examples that have no label yet.
 	SkipsUnlabelled bool
 	// Training is nil unless `hone run` has trained the model.
@@ -120,6 +122,8 @@ type reading struct {
 	certainty certainty
 	// unselected names the examples of the rows that a selection has left out.
 	unselected []string
+	// ranksNote is set if the rows are the best classes in a table of scores.
+	ranksNote string
 }
 
 // Read converts the file at path. After an error, the results have only notes, which may explain it.
@@ -130,9 +134,13 @@ func Read(ctx context.Context, path string, options Options) (*Results, error) {
 	r.reader.UsesFlags = options.Training == nil
 	r.reader.Set = humanize.Unversioned(options.SetName)
 	defer os.Remove(r.selectionFile())
+	defer os.Remove(r.ranksFile())
 
 	err := r.read(ctx)
 	r.results.Numbering = r.reader.Classes.Used
+	if r.ranksNote != "" {
+		r.results.Notef("%s", r.ranksNote)
+	}
 	if len(r.results.Doubts) > 0 { // a wrong guess may also be the cause of an error
 		err = r.errorf("%s", humanize.Printable(strings.Join(r.results.Doubts, " ")))
 	}
@@ -177,6 +185,9 @@ func (r *reading) read(ctx context.Context) error {
 		if s, err := r.readHarness(); s != nil || err != nil {
 			return r.writeSummary(s, err)
 		}
+	}
+	if err := r.convertRanks(ctx); err != nil {
+		return err
 	}
 	if err := r.selectRows(ctx); err != nil {
 		return err

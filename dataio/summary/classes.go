@@ -112,7 +112,8 @@ func (c *Classes) hasWord(name string) bool { return !isNumber(name) && c.Has(na
 // classIndex matches a class's number, as in 3, 3.0, class_3, or Hugging Face's LABEL_3.
 var classIndex = regexp.MustCompile(`^(?i:(?:class|label)[ _-]?)?(-?\d{1,9})(?:\.0+)?$`)
 
-func indexOf(name string) (index int, ok bool) {
+// ClassNumber returns the number in a text such as 3 or LABEL_3.
+func ClassNumber(name string) (index int, ok bool) {
 	match := classIndex.FindStringSubmatch(name)
 	if match == nil {
 		return 0, false
@@ -149,20 +150,20 @@ func (v *Votes) Add(number string, classes ...string) {
 func (v *Votes) Unanimous(source string) (_ Numbering, ok bool) {
 	numbering := Numbering{Source: source, Classes: map[int]string{}}
 	for pair := range v.forPair {
-		index, _ := indexOf(pair[0])
+		index, _ := ClassNumber(pair[0])
 		numbering.Classes[index] = pair[1]
 	}
 	classes := lists.Set(lists.SortedValues(numbering.Classes))
 	return numbering, len(classes) > 0 && len(classes) == len(v.forPair)
 }
 
-// prefer reports whether the votes clearly favour one meaning of the numbers over another: all of them agree with it,
+// Prefer reports whether the votes clearly favour one meaning of the numbers over another: all of them agree with it,
 // or it leads by three standard errors, as in a sign test.
-func (v *Votes) prefer(a, b meaning) bool {
+func (v *Votes) Prefer(a, b map[string]string) bool {
 	var all, onlyA, onlyB int
-	for number, class := range a.classes {
+	for number, class := range a {
 		all += v.forPair[[2]string{number, class}]
-		if other := b.classes[number]; other != class {
+		if other := b[number]; other != class {
 			onlyA += v.forPair[[2]string{number, class}]
 			onlyB += v.forPair[[2]string{number, other}]
 		}
@@ -182,7 +183,7 @@ type meaning struct {
 func (c *Classes) meaningOf(numbers []string, numbering Numbering) (_ meaning, ok bool) {
 	m := meaning{source: numbering.Source, numbering: numbering.Classes, classes: map[string]string{}}
 	for _, number := range numbers {
-		index, _ := indexOf(number)
+		index, _ := ClassNumber(number)
 		class, ok := numbering.Classes[index]
 		if !ok && index >= 0 {
 			return m, false
@@ -231,7 +232,7 @@ func (r *Reader) ResolveClasses(names []string, votes Votes, remarks *Remarks) m
 
 	best := candidates[0]
 	for _, other := range candidates {
-		if votes.prefer(other, best) {
+		if votes.Prefer(other.classes, best.classes) {
 			best = other
 		}
 	}
@@ -250,7 +251,7 @@ func (r *Reader) explainMeaning(best meaning, candidates []meaning, votes Votes,
 
 	for _, other := range candidates {
 		number, differs := lists.First(numbers, func(n string) bool { return best.classes[n] != other.classes[n] })
-		if differs && !r.Classes.IsStated && !votes.prefer(best, other) {
+		if differs && !r.Classes.IsStated && !votes.Prefer(best.classes, other.classes) {
 			remarks.Doubtf("The class number %s is %s by %s, but %s by %s. %s",
 				number, best.classes[number], cmp.Or(best.source, "its name"),
 				other.classes[number], cmp.Or(other.source, "its name"), r.ClassesRemedy())

@@ -14,8 +14,8 @@ var heavyLibraries = []struct{ name, path, packages string }{
 		analytics dataio/evalfile dataio/tablefile runner runner/training/trainer server tests/integration`},
 	{"Parquet", "github.com/apache/arrow-go/v18/parquet", `
 		bench/dispatch cli/campaigncmd cli/fleetcmd cli/worker dataio/export dataio/importing dataio/labelled
-		dataio/recordfile gate/gatepool ingest lake program runner/generation/campaigns runner/generation/reuse
-		runner/project/projectdraft runner/userdata/baseline`},
+		dataio/predictions dataio/recordfile gate/gatepool ingest lake program runner/generation/campaigns
+		runner/generation/reuse runner/project/projectdraft runner/userdata/baseline`},
 }
 
 func TestOnlyTheListedTestsLinkHeavyLibraries(t *testing.T) {

@@ -1,0 +1,369 @@
+package predictions
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+
+	"hone/dataio/summary"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+)
+
+// Classifier reads the table of one model.
+type Classifier struct {
+	Source
+	// Folders are the classes that the model was trained on. Stated has them in the order of their numbers, if the user
+	// has stated it. Others are further classes that the table may name.
+	Folders, Stated, Others []string
+	// LabelOf, if set, returns an image's true class, or "". The labels only choose among the possible numberings.
+	LabelOf func(image string) string
+	// Known is what earlier tables of the same command have shown.
+	Known Findings
+	// Further names the columns that [Table.WriteCSV] passes on, such as a task's metrics.
+	Further []string
+	// NeedsRanks is for a table that may as well have outcomes. It must then have several scores for each image, and
+	// nothing else, or the error is [ErrNoRanks].
+	NeedsRanks bool
+	// UsesFlags words the remedies for a command instead of a project.
+	UsesFlags bool
+}
+
+// ErrNoRanks is the error for [Classifier].NeedsRanks.
+var ErrNoRanks = errors.New("it does not rank the classes of each image")
+
+// Findings are what a table has shown about the command that wrote it.
+type Findings struct {
+	// HasClasses is set once a table has named the model's classes.
+	HasClasses bool `json:",omitempty"`
+	// AreScoresByClass is set once a list of scores was not sorted, so that a score's position is its class.
+	AreScoresByClass bool `json:",omitempty"`
+	// Order names the rule by which the command numbers any model's classes, and Numbering has the result for one model.
+	Order     string         `json:",omitempty"`
+	Numbering map[int]string `json:",omitempty"`
+}
+
+// Prediction is a classifier's result for an image.
+type Prediction struct {
+	// Class is "" if the table names none of the known classes.
+	Class string
+	// Margin is low if the model is unsure, and nil without a score.
+	Margin *float64
+
+	further map[string]string
+}
+
+// Table has the predictions of a model.
+type Table struct {
+	ByImage   map[string]Prediction
+	HasScores bool
+	// Unclear says why no prediction has a class, and what to add. It is nil if the classes were read.
+	Unclear  error
+	Findings Findings
+	// Note says how the classes are numbered, or is "".
+	Note string
+}
+
+// tally is the state of a reading. Its size depends on the number of images, and not on that of the rows.
+type tally struct {
+	*Classifier
+	// own are the model's classes. classes also has the others.
+	own      []string
+	classes  summary.Classes
+	layouts  *layouts
+	wording  summary.Reader
+	rankings map[string]*ranking
+	// spellings has the different classes in the table.
+	spellings map[spelling]bool
+
+	// hasClasses is set if a row has a place for a class, and hasRivals if an image has two classes without scores.
+	hasClasses, hasRivals bool
+	// positions is the number of scores in a row that only their positions assign to classes.
+	positions        int
+	areScoresByClass bool
+	// loneScore is the column of a row's only score. isScaleUnknown is set if a class's only score is no probability.
+	loneScore      *group
+	isScaleUnknown bool
+	// strayColumn has numbers beside the columns of only some classes.
+	strayColumn     string
+	hasOtherColumns bool
+}
+
+// Read reads a table, or a folder with a file for each image. The caller adds the path to an error.
+func (c *Classifier) Read(ctx context.Context, path string) (*Table, error) {
+	t := &tally{Classifier: c, own: c.Folders, rankings: map[string]*ranking{}, spellings: map[spelling]bool{}}
+	if len(c.Stated) > 0 {
+		t.own = c.Stated
+	}
+	t.classes.Add(c.Folders...)
+	t.classes.Add(c.Stated...)
+	t.classes.Add(c.Others...)
+	t.own = lists.Map(t.own, t.classes.Spell)
+	t.wording.UsesFlags = c.UsesFlags
+	t.areScoresByClass = c.Known.AreScoresByClass
+
+	rows := newScanner(c.Source, &t.classes, t.add)
+	rows.layouts.count = len(t.own)
+	t.layouts = &rows.layouts
+	if err := rows.scan(ctx, path); err != nil {
+		return nil, err
+	}
+	if c.NeedsRanks && slices.ContainsFunc(lists.SortedValues(t.rankings), lacksRanks) {
+		return nil, ErrNoRanks
+	}
+
+	table := &Table{ByImage: map[string]Prediction{}}
+	answers := map[string]spelling{}
+	for image, r := range t.rankings {
+		answers[image] = t.answerOf(r)
+		t.note(answers[image])
+	}
+	margins := t.margins(answers)
+	classes := t.classify(table, answers, rows.columns)
+	for image, r := range t.rankings {
+		prediction := Prediction{Class: classes[image], further: r.further}
+		if margin, found := margins[image]; found && !math.IsNaN(margin) && !math.IsInf(margin, 0) {
+			prediction.Margin = &margin
+			table.HasScores = true
+		}
+		table.ByImage[image] = prediction
+	}
+	return table, nil
+}
+
+func lacksRanks(r *ranking) bool { return len(r.best) < 2 || r.stated != nil }
+
+func (t *tally) add(row row) error {
+	r := t.rankings[row.image]
+	if r == nil {
+		r = &ranking{further: t.furtherCells(row)}
+		t.rankings[row.image] = r
+	}
+	t.addRow(r, row.layout, row.cells)
+	if t.NeedsRanks && (t.hasOtherColumns || len(r.best) == 0 || r.stated != nil) {
+		return ErrNoRanks
+	}
+	return nil
+}
+
+func (t *tally) furtherCells(row row) (cells map[string]string) {
+	for _, name := range t.Further {
+		column := slices.Index(row.layout.words, wordOf(name))
+		if column >= 0 && column != row.layout.file && !slices.Contains(classWords, wordOf(name)) {
+			if cells == nil {
+				cells = map[string]string{}
+			}
+			cells[name] = strings.Clone(row.cells[column].text)
+		}
+	}
+	return cells
+}
+
+// note remembers a class that the table has, up to a number that no model's classes reach.
+func (t *tally) note(class spelling) {
+	const maxSpellings, maxLength = 100_000, 256
+	if class.text != "" && len(class.text) <= maxLength && !t.spellings[class] && len(t.spellings) < maxSpellings {
+		t.spellings[class.clone()] = true
+	}
+}
+
+// answerOf returns an image's class, as the table spells it.
+func (t *tally) answerOf(r *ranking) spelling {
+	mayBeSorted := r.isByPosition && !t.areScoresByClass
+	switch {
+	case r.stated != nil:
+		return *r.stated
+	case r.named != nil && (len(r.best) == 0 || mayBeSorted):
+		return *r.named
+	case len(r.best) > 0:
+		return r.best[0].class
+	}
+	return spelling{}
+}
+
+// margins returns the difference between each image's two best scores, or else its stated margin, or else its only score.
+func (t *tally) margins(answers map[string]spelling) map[string]float64 {
+	margins := map[string]float64{}
+	lone := map[string]float64{}
+	for image, r := range t.rankings {
+		switch {
+		case len(r.best) == 2:
+			margins[image] = r.best[0].score - r.best[1].score
+		case r.margin != nil:
+			margins[image] = *r.margin
+		case len(r.best) == 1:
+			lone[image] = r.best[0].score
+		}
+	}
+
+	threshold, isSigmoid := t.threshold(lone, answers)
+	for image, score := range lone {
+		margins[image] = score
+		if isSigmoid {
+			margins[image] = 2 * math.Abs(score-threshold)
+		}
+	}
+	return margins
+}
+
+// threshold recognises the only score of a model with two classes as that of one fixed class. The score of the predicted
+// class is never below one half, and does not tell the classes apart.
+func (t *tally) threshold(scores map[string]float64, answers map[string]spelling) (_ float64, isSigmoid bool) {
+	if len(t.own) != 2 || len(scores) == 0 || t.loneScore == nil {
+		return 0, false
+	}
+	images := lists.SortedKeys(scores)
+	lists.SortBy(images, func(image string) float64 { return scores[image] })
+	lowest := scores[images[0]]
+	highest := scores[images[len(images)-1]]
+
+	middle := 0.5
+	if t.loneScore.isLogit() || lowest < 0 {
+		middle = 0
+	} else if highest > 1 && !strings.HasPrefix(t.loneScore.word, "score") { // percents
+		middle = 50
+	}
+
+	isLow := func(image string) bool { return answers[image] == answers[images[0]] }
+	low := lists.Count(images, isLow)
+	switch {
+	case lowest >= middle:
+		return 0, false
+	case low == len(images):
+		return middle, highest <= middle
+	}
+
+	// Rounded scores of both classes may tie at the threshold.
+	below := scores[images[low-1]]
+	above := scores[images[low]]
+	isMisplaced := func(image string) bool {
+		return (isLow(image) && scores[image] > below) || (!isLow(image) && scores[image] < above)
+	}
+	return min(max(middle, below), above), !slices.ContainsFunc(images, isMisplaced)
+}
+
+// classify returns each image's class, and sets the table's findings. It returns nil if the table is unclear.
+func (t *tally) classify(table *Table, answers map[string]spelling, columns []string) map[string]string {
+	table.Unclear = t.checkLayout(columns)
+	if table.Unclear != nil {
+		return nil
+	}
+	numbering, order, err := t.chooseNumbering(answers)
+	if err != nil {
+		table.Unclear = err
+		return nil
+	}
+
+	classes := map[string]string{}
+	for image, answer := range answers {
+		classes[image] = t.classOf(answer, numbering.Classes)
+	}
+	table.Unclear = t.checkAnswers(answers, classes)
+	if table.Unclear != nil {
+		return nil
+	}
+
+	table.Findings = Findings{HasClasses: true, AreScoresByClass: t.areScoresByClass, Order: order, Numbering: numbering.Classes}
+	if numbering.Source != "" && numbering.Source != byNames {
+		first := slices.Min(lists.SortedKeys(numbering.Classes))
+		table.Note = fmt.Sprintf("The classes are numbered as in %s: %d is %s.", numbering.Source, first, numbering.Classes[first])
+	}
+	return classes
+}
+
+// checkLayout returns an error if the columns do not say which class a score has.
+func (t *tally) checkLayout(columns []string) error {
+	const addPrediction = "add the column prediction"
+
+	var needsPositions, isAnswered bool
+	for _, r := range t.rankings {
+		isAnswered = isAnswered || r.stated != nil
+		needsPositions = needsPositions || (r.isByPosition && r.stated == nil && (r.named == nil || t.areScoresByClass))
+	}
+	switch {
+	case !t.hasClasses:
+		return fmt.Errorf("it names no class: %s, or pass --include-index to timm's inference.py. If one of its columns (%s) "+
+			"has the class, set %s%s", addPrediction, shown(columns), t.wording.RenameRemedy("COLUMN", "prediction"), t.sigmoidRemedy())
+	case t.hasRivals:
+		return errors.New("an image has rows with different classes, and no scores: add the column confidence")
+	case isAnswered:
+		return nil
+	case t.isScaleUnknown:
+		return fmt.Errorf("its only score is no probability from 0 to 1: %s", addPrediction)
+	case t.strayColumn != "":
+		return fmt.Errorf("only some of the classes (%s) have a column, and %.40q is no class: %s, or set %s",
+			shown(t.own), t.strayColumn, addPrediction, t.wording.RenameRemedy(humanize.Printable(t.strayColumn), "CLASS"))
+	case needsPositions && !t.areScoresByClass:
+		return fmt.Errorf("every row has its scores in descending order, so their positions may be ranks and not classes: "+
+			"%s, or pass --include-index to timm's inference.py", addPrediction)
+	case needsPositions && t.positions != len(t.own):
+		return fmt.Errorf("a row has %d scores, but the model has %d classes (%s). %s", t.positions, len(t.own), shown(t.own),
+			strings.TrimSuffix(t.wording.ClassesRemedy(), "."))
+	}
+	return nil
+}
+
+func (t *tally) sigmoidRemedy() string {
+	if len(t.own) != 2 || t.loneScore == nil {
+		return ""
+	}
+	prefix := "p_"
+	if t.loneScore.isLogit() {
+		prefix = "logit_"
+	}
+	class := humanize.Printable(t.own[1])
+	return fmt.Sprintf(". If a column has the score of %s, set %s", class, t.wording.RenameRemedy("COLUMN", prefix+class))
+}
+
+// checkAnswers returns an error if the answers are not the model's classes. Once the command has named classes, such
+// answers are only a poor model's failures.
+func (t *tally) checkAnswers(answers map[string]spelling, classes map[string]string) error {
+	var known, strayNumbers int
+	unknown := map[string]bool{}
+	for image, answer := range answers {
+		if classes[image] != "" {
+			known++
+			continue
+		}
+		unknown[cmp.Or(answer.text, `""`)] = true
+		if number, isNumber := summary.ClassNumber(answer.text); isNumber && number >= 0 {
+			strayNumbers++
+		}
+	}
+	if t.Known.HasClasses || known > strayNumbers {
+		return nil
+	}
+	return fmt.Errorf("its predictions (%s) are not the names or the numbers of the classes (%s): write those, or name "+
+		"the column that has them with %s", shown(lists.SortedKeys(unknown)), shown(t.own),
+		t.wording.RenameRemedy("COLUMN", "prediction"))
+}
+
+// WriteCSV writes the columns file and prediction, and those of [Classifier].Further that the table has.
+func (t *Table) WriteCSV(path string) error {
+	hasColumn := map[string]bool{}
+	for _, prediction := range t.ByImage {
+		for name := range prediction.further {
+			hasColumn[name] = true
+		}
+	}
+	further := lists.SortedKeys(hasColumn)
+
+	lines := [][]string{append([]string{"file", "prediction"}, further...)}
+	for _, image := range lists.SortedKeys(t.ByImage) {
+		prediction := t.ByImage[image]
+		cells := lists.Map(further, func(name string) string { return prediction.further[name] })
+		lines = append(lines, append([]string{image, prediction.Class}, cells...))
+	}
+	var content bytes.Buffer
+	if err := csv.NewWriter(&content).WriteAll(lines); err != nil {
+		return err
+	}
+	return os.WriteFile(path, content.Bytes(), 0o600)
+}

@@ -1,0 +1,17 @@
+// Package predictions reads what a model has made of images that have no labels: a class and a margin for each image.
+//
+//		file or folder ─▶ rows ─▶ each image's two best scores ─▶ classes
+//
+//	  - source.go, json.go, parquet.go: [Source], which streams the rows and finds the image of each
+//	  - value.go: the lists and objects within a cell, as JSON, Python, NumPy and PyTorch print them
+//	  - layout.go: what the columns mean
+//	  - classifier.go, ranking.go: [Classifier], which keeps a few numbers for each image
+//	  - numbering.go: the classes for which numbers stand
+//	  - detector.go: [Source.DetectorMargins]
+//
+// # Failures
+//
+// A file that is malformed, is too large or names no image is an error. If only the classes are ambiguous, the table has
+// its margins, and [Table].Unclear says what to add. A model's poor answers can make a clear layout look ambiguous, so
+// the [Findings] of one table settle the later tables of the same command.
+package predictions
