@@ -110,7 +110,9 @@ func TestChoose(t *testing.T) {
 // A batch system says by CUDA_VISIBLE_DEVICES which cards a job may use.
 func TestOnlyVisibleGPUsAreFound(t *testing.T) {
 	driver(t, "nvidia-smi", machine)
-	for visible, want := range map[string]int{"0": 1, "GPU-1aa0f3c2-8a58-4c2b-9e0c-0c9a1f0a8c11,1": 3, "-1": 0, "": 0} {
+	for visible, want := range map[string]int{
+		"0": 1, "GPU-1aa0f3c2-8a58-4c2b-9e0c-0c9a1f0a8c11,1": 3, "-1": 0, "": 0, "0,1,": 3, "0,-1,1": 1, "0,1,2,3": 3, "-1,0": 0,
+	} {
 		t.Setenv("CUDA_VISIBLE_DEVICES", visible)
 		if cards, err := Find(t.Context()); err != nil || len(cards) != want {
 			t.Errorf("%q: %v, %+v", visible, err, cards)

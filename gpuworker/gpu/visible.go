@@ -1,6 +1,7 @@
 package gpu
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -27,11 +28,12 @@ func visibleToCUDA(devices []Device) ([]Device, error) {
 	if !set || len(devices) == 0 {
 		return devices, nil
 	}
-	if visible == "" || visible == "-1" {
+	valid := validPrefix(devices, visible)
+	if valid == "" && (visible == "" || strings.HasPrefix(visible, "-")) { // the usual ways to hide all GPUs
 		return nil, nil
 	}
 
-	chosen, err := Choose(devices, visible)
+	chosen, err := Choose(devices, cmp.Or(valid, visible))
 	if err != nil {
 		return nil, fmt.Errorf("%s=%s: %w", cudaVisible, visible, err)
 	}
@@ -46,6 +48,19 @@ func visibleToCUDA(devices []Device) ([]Device, error) {
 			cudaVisible, visible, cudaOrder, byBus)
 	}
 	return chosen, err
+}
+
+// validPrefix returns the entries of a list before the first that is neither a GPU's number nor a UUID. CUDA ignores the others.
+func validPrefix(devices []Device, list string) string {
+	words := strings.Split(list, ",")
+	end := slices.IndexFunc(words, func(word string) bool {
+		word = strings.TrimSpace(word)
+		return !isUUID(word) && !slices.ContainsFunc(devices, func(d Device) bool { return strconv.Itoa(d.Index) == word })
+	})
+	if end < 0 {
+		return list
+	}
+	return strings.Join(words[:end], ",")
 }
 
 // visibleToHIP takes AMD GPUs in the runtime's order, and keeps those that HIP would show. The

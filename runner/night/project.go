@@ -42,7 +42,7 @@ func (p *projectCopy) Identify() (runner, edit string, _ error) {
 
 	p.state.Runner = cmp.Or(p.state.Runner, rand.Text())
 	if p.state.Files != nil {
-		edit = p.ws.Sources.FirstChangedFile(p.state.Files)
+		edit = p.ws.Sources.LikeliestEdit(p.state.Files)
 	}
 	return p.state.Runner, edit, project.WriteState(p.stateFile(), p.state)
 }

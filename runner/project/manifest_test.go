@@ -24,6 +24,7 @@ func enterFleetProject(t *testing.T) {
 		"scene.py":       "KIND = 'a'\n",
 		"fit.py":         "load('held.csv', 'data/other', 'exam')\n",
 		"fonts/old.html": `<meta name="generator" content="Hone">`,
+		"tasks.xml":      "<View></View>",
 		".gitignore":     "weights\nfonts\nscratch\n",
 	} {
 		foldertest.AppendTo(t, name, text)

@@ -175,10 +175,8 @@ func (s *Sources) FirstChangedFile(earlier map[string]string) string {
 	folders := map[string]bool{} // those that had sources
 	for _, name := range lists.SortedKeys(earlier) {
 		folders[filepath.Dir(name)] = true
-		file, isSource := s.files[name]
-		isEdited := isSource && file.digest != earlier[name]
-		isRemoved := !isSource && !s.isFilledOutput(name) && !isNeverSource(name) // earlier releases ignored less
-		if isEdited || (isRemoved && s.mayBeRead(name, folders)) {
+		isRemoved := s.files[name] == nil && !s.isFilledOutput(name) && !isNeverSource(name) // earlier releases ignored less
+		if s.isEdited(name, earlier) || (isRemoved && s.mayBeRead(name, folders)) {
 			return name
 		}
 	}
@@ -188,6 +186,29 @@ func (s *Sources) FirstChangedFile(earlier map[string]string) string {
 		return !existed && s.mayBeRead(name, folders)
 	})
 	return added
+}
+
+// LikeliestEdit is like FirstChangedFile, for a report. It prefers code, and passes over the files that no code seems to read,
+// such as exported labels.
+func (s *Sources) LikeliestEdit(earlier map[string]string) string {
+	names := lists.SortedKeys(earlier)
+	if code, found := lists.First(names, func(name string) bool { return isCode(name) && s.isEdited(name, earlier) }); found {
+		return code
+	}
+
+	readable := maps.Clone(earlier)
+	for _, name := range names {
+		if filepath.Dir(name) == "." && !s.mayBeRead(name, nil /* folders */) {
+			delete(readable, name)
+		}
+	}
+	return s.FirstChangedFile(readable)
+}
+
+// isEdited reports whether a source has other content than in an earlier version.
+func (s *Sources) isEdited(name string, earlier map[string]string) bool {
+	file, isSource := s.files[name]
+	return isSource && file.digest != earlier[name]
 }
 
 // isFilledOutput reports whether a file is an output that is not known to be empty. A source that has become one does

@@ -125,6 +125,21 @@ func TestAddingAFileThatNoCodeReadsIsNotAChange(t *testing.T) {
 	}
 }
 
+func TestAReportedEditIsOneThatCodeMayRead(t *testing.T) {
+	p := newProject(t, "answers.json", "conf/base.json", "zoom.py")
+	before := completeRun(t, p).Digests()
+
+	for _, edit := range []struct{ name, want string }{
+		{"answers.json", ""}, {"conf/base.json", "conf/base.json"}, {"zoom.py", "zoom.py"},
+	} {
+		foldertest.Edit(t, edit.name)
+
+		if got := completeRun(t, p).LikeliestEdit(before); got != edit.want {
+			t.Errorf("after an edit of %s, the report names %q", edit.name, got)
+		}
+	}
+}
+
 func TestDataToolsAndIgnoredFilesAreNotSources(t *testing.T) {
 	files := []string{
 		"._fit.R",

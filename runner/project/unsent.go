@@ -1,6 +1,7 @@
 package project
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -55,9 +56,13 @@ func toolStateTest() func(name string) bool {
 	return func(name string) bool { return slices.ContainsFunc(parentsOf(name), hasMarker) }
 }
 
-// isExported reports whether a file belongs to a dataset that Hone has exported.
+// isExported reports whether a file belongs to a dataset that Hone has exported, or is the configuration of exported labelling
+// tasks.
 func isExported(name string) bool {
 	const about = ".about"
+	if filepath.Ext(name) == ".xml" && bytes.HasPrefix(headOf(name), []byte("<View>")) {
+		return true
+	}
 	return slices.ContainsFunc(parentsOf(name), func(dir string) bool {
 		return Exists(strings.TrimSuffix(dir, about) + about + "/dataset.json")
 	})

@@ -6,7 +6,9 @@
 //   - predictions.go: a model's class and margin for each photograph
 //   - embeddings.go: the teacher's embeddings, and the pretrained encoder that makes them
 //   - sorting.go: the folder in which people label by moving files
-//   - models.go: the promoted models, their classes, and the link to that in production
+//   - results.go: the loop's folder in hone-results, and how long its files stay
+//   - models.go: the files of a model, and its copies
+//   - production.go: the link to the model in production
 //
 // # Failures
 //
