@@ -3,6 +3,7 @@ package steps_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -173,5 +174,32 @@ func TestARefusedNightIsPlayedAgainAfterARepair(t *testing.T) {
 		}
 		w.turn.Again = true
 		w.requireRefusal("has been in production")
+	}
+}
+
+// A copy of the whole project has the same ID, so only the history shows that it has played meanwhile.
+func TestANightThatAnotherCopyHasOvertakenRecordsNothingC51(t *testing.T) {
+	days := ordinaryDays(3)
+	before := playDays(t, 1, days[:1])
+	before.beginDay(days[1])
+	rehearsal := before.clone()
+	rehearsal.mustPlay()
+
+	for call := range slices.Index(rehearsal.calls, "ask") {
+		w := before.clone()
+		var revision int
+		w.meanwhile = map[int]func(){call + 1: func() {
+			other := w.clone()
+			other.playDay(days[2])
+			w.record = other.record
+			revision = w.record.Revision
+			w.changeModel(days[2].date, func(m *model) { *m = other.byDay[days[2].date] })
+		}}
+
+		err := w.playNight(fault{})
+
+		if err == nil || w.record.Revision != revision {
+			t.Errorf("overtaken before %q, the night has added %d entries: %v", rehearsal.calls[call], w.record.Revision-revision, err)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,8 @@ type Loop struct {
 
 	// unknown is [plan.Results].Unknown. Only a person replaces that model.
 	unknown string
+	// isOvertaken is set once another command has recorded a night. A night of this command must then record nothing.
+	isOvertaken bool
 }
 
 // errOutdated says that another command has changed the history, which [Loop].History now shows.
@@ -32,10 +35,15 @@ func (l *Loop) refresh(ctx context.Context) error {
 		return err
 	}
 	history, err := plan.NewHistory(l.History.Name, &record)
-	if err == nil {
-		l.History = history
+	if err != nil {
+		return err
 	}
-	return err
+
+	known, knownErr := json.Marshal(l.History.Standing.Last())
+	stored, storedErr := json.Marshal(history.Standing.Last())
+	l.isOvertaken = l.isOvertaken || !bytes.Equal(known, stored)
+	l.History = history
+	return errors.Join(knownErr, storedErr)
 }
 
 // change adds an entry to the history, and stores the terms. It returns errOutdated if another command has done so

@@ -123,7 +123,7 @@ func (a *attempt) decide(ctx context.Context) (name string, _ error) {
 			{"ask for labels", a.askForLabels},
 			{"record the decision", a.recordDecision},
 		})
-		if !errors.Is(err, errOutdated) || a.isTakenOver() {
+		if !errors.Is(err, errOutdated) || a.loop.isOvertaken {
 			return name, err
 		}
 
@@ -172,20 +172,20 @@ func (a *attempt) begin(ctx context.Context, day, edit string) error {
 	return a.record(ctx)
 }
 
-// isTakenOver reports whether another copy of the project has recorded a night since this one began.
-func (a *attempt) isTakenOver() bool { return a.loop.History.Terms.Runner != a.terms.Runner }
-
 // record stores the night as it is now, also after a person's action.
 func (a *attempt) record(ctx context.Context) error {
 	for {
 		err := a.recordWith(ctx, a.terms)
-		if !errors.Is(err, errOutdated) || a.isTakenOver() {
+		if !errors.Is(err, errOutdated) || a.loop.isOvertaken {
 			return err
 		}
 	}
 }
 
 func (a *attempt) recordWith(ctx context.Context, terms plan.Terms) error {
+	if a.loop.isOvertaken {
+		return errOutdated
+	}
 	now := a.world.Now()
 	a.night.Seconds += now.Sub(a.since).Seconds()
 	a.since = now
