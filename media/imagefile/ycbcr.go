@@ -58,18 +58,24 @@ func (r *ColourRow) Add(img *image.YCbCr, y int, weight uint32) {
 	cbs := img.Cb[img.COffset(left, y):]
 	crs := img.Cr[img.COffset(left, y):]
 
-	added := 0
-	if phase == 0 {
-		added = addGroups(lumas, cbs, crs, shift, weight, r)
-	}
+	// The pixels from first to end are added in groups, which begin with a chroma value.
+	first := min(len(lumas), -phase&(1<<shift-1))
+	rest := ColourRow{r[0][first:], r[1][first:], r[2][first:]}
+	end := first + addGroups(lumas[first:], cbs[min(1, phase):], crs[min(1, phase):], shift, weight, &rest)
 
 	clip := func(v int32) uint32 { return uint32(min(max(v>>8, 0), 0xffff)) }
-	for x := added; x < len(lumas); x++ {
+	add := func(x int) {
 		luma := int32(lumas[x]) * lumaFactor
 		cb := int32(cbs[(phase+x)>>shift]) - 128
 		cr := int32(crs[(phase+x)>>shift]) - 128
 		r[0][x] += weight * clip(luma+redPerCr*cr)
 		r[1][x] += weight * clip(luma+greenPerCb*cb+greenPerCr*cr)
 		r[2][x] += weight * clip(luma+bluePerCb*cb)
+	}
+	for x := range first {
+		add(x)
+	}
+	for x := end; x < len(lumas); x++ {
+		add(x)
 	}
 }

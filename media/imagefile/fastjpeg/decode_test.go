@@ -140,6 +140,9 @@ func randomFile(rng *rand.Rand) []byte {
 func agree(t *testing.T, content []byte) bool {
 	t.Helper()
 	got := Decode(content)
+	if hasTransform && IsWhole(content) != (got != nil) {
+		t.Fatalf("%x: IsWhole disagrees with Decode", content)
+	}
 	if got == nil {
 		return false
 	}

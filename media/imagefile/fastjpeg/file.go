@@ -68,18 +68,51 @@ func Decode(content []byte) image.Image {
 	}
 
 	d := decoders.Get().(*decoder)
-	defer func() {
-		if cap(d.data) <= maxPooled {
-			*d = decoder{reader: reader{data: d.data}}
-			decoders.Put(d)
-		}
-	}()
+	defer d.release()
 
-	scan, ok := d.readSegments(content)
+	scan, ok := d.readHeader(content)
 	if !ok {
 		return nil
 	}
-	return d.decodeScan(scan)
+	img := d.allocate(d.countMCUs())
+	if !d.readScan(scan, d.decodeMCU) {
+		return nil
+	}
+	return img
+}
+
+// IsWhole reports whether [Decode] would accept a file on a processor with AVX2. It computes no pixels, and so takes
+// less than half of the time.
+func IsWhole(content []byte) bool {
+	d := decoders.Get().(*decoder)
+	defer d.release()
+
+	scan, ok := d.readHeader(content)
+	return ok && d.readScan(scan, d.skipMCU)
+}
+
+func (d *decoder) release() {
+	if cap(d.data) <= maxPooled {
+		*d = decoder{reader: reader{data: d.data}}
+		decoders.Put(d)
+	}
+}
+
+// readHeader is readSegments for a file that is long enough for its size.
+func (h *header) readHeader(content []byte) (scan []byte, ok bool) {
+	scan, ok = h.readSegments(content)
+	if !ok {
+		return nil, false
+	}
+	columns, rows := h.countMCUs()
+	return scan, columns*rows <= 4*len(scan) // a block has at least two bits, so a small file cannot claim much memory
+}
+
+func (h *header) countMCUs() (columns, rows int) {
+	luma := &h.components[0]
+	columns = (h.width + 8*luma.across - 1) / (8 * luma.across)
+	rows = (h.height + 8*luma.down - 1) / (8 * luma.down)
+	return columns, rows
 }
 
 // readSegments reads a file up to its entropy-coded data, and returns the rest.

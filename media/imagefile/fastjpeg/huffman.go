@@ -21,6 +21,9 @@ func (e entry) valueBits() uint { return uint(e >> 8 & 15) }
 // zeros is the number of coefficients that are 0 before the value.
 func (e entry) zeros() uint { return uint(e >> 12) }
 
+// endsBlock is true for a symbol without a value, except that for 16 zeros.
+func (e entry) endsBlock() bool { return e.valueBits() == 0 && e.zeros() != 15 }
+
 // huffman is a canonical code. The zero value decodes nothing.
 type huffman struct {
 	short   [1 << lookupBits]entry

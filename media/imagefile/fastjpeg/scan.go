@@ -3,7 +3,6 @@ package fastjpeg
 import (
 	"bytes"
 	"encoding/binary"
-	"image"
 )
 
 const blockSize = 64
@@ -62,17 +61,10 @@ func (r *reader) load(scan []byte, marker byte) (rest []byte, ok bool) {
 // unread returns the number of whole bytes that remain. It is negative if the reader has passed the end.
 func (r *reader) unread() int { return len(r.data) - slack - int(r.position+7)/8 }
 
-// decodeScan decodes the entropy-coded data, which must be followed by the end of the image.
-func (d *decoder) decodeScan(scan []byte) image.Image {
-	luma := &d.components[0]
-	columns := (d.width + 8*luma.across - 1) / (8 * luma.across)
-	rows := (d.height + 8*luma.down - 1) / (8 * luma.down)
+// readScan reads each MCU of the entropy-coded data, which must be followed by the end of the image.
+func (d *decoder) readScan(scan []byte, readMCU func(column, row int) bool) bool {
+	columns, rows := d.countMCUs()
 	total := columns * rows
-	if total > 4*len(scan) { // a block has at least two bits, so a small file cannot claim much memory
-		return nil
-	}
-	img := d.allocate(columns, rows)
-
 	interval := d.restartInterval
 	if interval == 0 {
 		interval = total
@@ -90,13 +82,13 @@ func (d *decoder) decodeScan(scan []byte) image.Image {
 			d.components[i].lastDC = 0
 		}
 		for mcu := first; ok && mcu < end; mcu++ {
-			ok = d.decodeMCU(mcu%columns, mcu/columns)
+			ok = readMCU(mcu%columns, mcu/columns)
 		}
 		if !ok || d.unread() != 0 {
-			return nil
+			return false
 		}
 	}
-	return img
+	return true
 }
 
 func (d *decoder) decodeMCU(column, row int) bool {
@@ -109,6 +101,18 @@ func (d *decoder) decodeMCU(column, row int) bool {
 				}
 				pixels := c.pix[8*(y*c.stride+x):][:7*c.stride+8]
 				inverseTransform(&d.block, &pixels[0], c.stride)
+			}
+		}
+	}
+	return true
+}
+
+func (d *decoder) skipMCU(_, _ int) bool {
+	for i := range d.components {
+		c := &d.components[i]
+		for range c.across * c.down {
+			if !d.skipBlock(c) || d.unread() < 0 {
+				return false
 			}
 		}
 	}
@@ -147,9 +151,7 @@ func (d *decoder) readBlock(c *component) bool {
 		}
 		used += e.totalBits()
 		k += e.zeros()
-
-		// Two symbols have no value: the end of the block, and 16 zeros.
-		if e.valueBits() == 0 && e.zeros() != 15 {
+		if e.endsBlock() {
 			d.position = position + used
 			return e != 0 && e.zeros() == 0
 		}
@@ -161,6 +163,37 @@ func (d *decoder) readBlock(c *component) bool {
 	}
 	d.position = position + used
 	return true
+}
+
+// skipBlock is readBlock without the coefficients. The load of one symbol also has the next one's code, whose lookup
+// therefore need not wait for the next load.
+func (d *decoder) skipBlock(c *component) bool {
+	next := d.peek(d.position)
+	e := c.dc.short[next>>(64-lookupBits)]
+	if e == 0 {
+		e = c.dc.long(next)
+	}
+	if e == 0 || e.zeros() != 0 {
+		return false
+	}
+
+	position := d.position
+	ac := c.ac
+	k := uint(1)
+	for ; k < blockSize; k += e.zeros() + 1 {
+		position += e.totalBits()
+		e = ac.short[next<<e.totalBits()>>(64-lookupBits)]
+		next = d.peek(position)
+		if e == 0 {
+			e = ac.long(next)
+		}
+		if e.endsBlock() {
+			d.position = position + e.totalBits()
+			return e != 0 && e.zeros() == 0
+		}
+	}
+	d.position = position + e.totalBits()
+	return k == blockSize
 }
 
 // peek returns at least 57 bits, of which the highest is the one at position.
