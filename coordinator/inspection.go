@@ -166,7 +166,7 @@ func (x *inspection) likenessByComparison(
 	if err != nil {
 		return nil, err
 	}
-	compared, err := x.c.options.Inspector.CompareWith(ctx, real, earliest.set, recent.set)
+	compared, err := x.c.options.Inspector.CompareWith(ctx, x.space, real, earliest.set, recent.set)
 	if err != nil {
 		return nil, err
 	}

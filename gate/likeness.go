@@ -81,12 +81,12 @@ func (g likeness) Judge(_ context.Context, s *Sample) (ok bool, reason string, _
 		return false, err.Error(), nil, nil //nolint:nilerr // a missing or broken image is a verdict
 	}
 
-	if g.real == nil || !isLikelyCompared(s) {
+	if !isLikelyCompared(s) {
 		return true, "", nil, nil
 	}
 
-	// The framing is known once this process has decided a tilt by the reference. A gate machine never does.
-	if framing := g.real.LatestFraming(); framing != nil {
+	// The framing is known once this server has decided a tilt in the space. A gate machine never does.
+	if framing := s.judge.stage.inspector.LatestFraming(s.Space); framing != nil {
 		if m, _ := annotation.MainImage(s.Members); fastpng.HasSignature(m.Bytes) {
 			img = imagefile.Upright(img, m.Bytes) // mainImage has turned the other formats
 		}

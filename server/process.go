@@ -163,6 +163,7 @@ func (p *process) serve(
 		LoadWait:   loadWait,
 	})
 	defer stage.Close()
+	stage.Inspector().Archive = newArchive(o)
 	pool := gatepool.New(gatepool.Options{
 		Stage:        stage,
 		Lake:         store,
@@ -348,6 +349,7 @@ func (p *process) serve(
 		func(ctx context.Context) error {
 			return followDeletions(ctx, nodeDeletionPoll, localDeletions(node), stage, store, o.Logger)
 		},
+		func(ctx context.Context) error { return keepDescriptions(ctx, node, stage.Inspector().Archive) },
 		func(ctx context.Context) error { return followPurges(ctx, node, o.Dir, o.Logger) },
 		func(ctx context.Context) error { return barrier.run(ctx, routeOptions) },
 		func(ctx context.Context) error { return expireVersions(ctx, node, routeOptions, o.Logger) },

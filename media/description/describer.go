@@ -23,23 +23,25 @@ type Describer struct {
 	Workers int
 	// Reserve, if set, waits for the CPU and the memory to decode a sample.
 	Reserve func(ctx context.Context, members []loop.Member) (release func(), err error)
+	// Archive, if set, has the results of the last process.
+	Archive *Archive
 
 	// Views take 5 KB, so at least the latest 5,000 samples stay cached.
-	cache lru.Cache[key, any]
+	cache lru.Cache[key, result]
 }
 
 // Remember caches the views of a sample's upright image, which it does not modify.
 func (d *Describer) Remember(digest loop.Digest, img image.Image, framing neighbours.Framing) {
 	white := imagefile.WhiteOf(img)
-	d.store(key{digest: digest, kind: kindWhite}, white)
+	d.store(key{Digest: digest, Kind: kindWhite}, result{White: white})
 
 	// An image that uses only its low bits must first be stretched, by an amount that depends on its whole set.
 	if white == 0 || white == math.MaxUint16 {
-		d.store(key{digest, kindViews, white, framing.Whole()}, framing.Describe(img))
+		d.store(viewsKey(digest, white, framing), result{Views: []*neighbours.Views{framing.Describe(img)}})
 	}
 }
 
-// Forget empties the cache.
+// Forget empties the cache. The Archive follows erasures by itself.
 func (d *Describer) Forget() { d.cache.Clear() }
 
 // Views describes the whole image of each sample. An entry is nil if the sample has no readable image.
@@ -55,15 +57,16 @@ func (d *Describer) Views(ctx context.Context, set Set, framing neighbours.Frami
 func (d *Describer) viewsAt(
 	ctx context.Context, set Set, framing neighbours.Framing, white int,
 ) ([]*neighbours.Views, error) {
-	describe := func(members []loop.Member) *neighbours.Views {
+	describe := func(members []loop.Member) result {
 		img := stretchedImage(members, white)
 		if img == nil {
-			return nil
+			return result{}
 		}
-		return framing.Describe(img)
+		return result{Views: []*neighbours.Views{framing.Describe(img)}}
 	}
 	return mapSet(ctx, d.Workers, set, func(_ int, sample Sample) (*neighbours.Views, error) {
-		return cached(ctx, d, key{sample.Digest, kindViews, white, framing.Whole()}, sample, describe)
+		r, err := d.cached(ctx, viewsKey(sample.Digest, white, framing), sample, describe)
+		return r.wholeViews(), err
 	})
 }
 
@@ -74,15 +77,16 @@ func (d *Describer) Summaries(ctx context.Context, set Set) ([]annotation.Summar
 		return nil, err
 	}
 
-	summarise := func(members []loop.Member) annotation.Summary {
+	summarise := func(members []loop.Member) result {
 		summary := annotation.Summarise(members, nil)
 		if summary.Objects > 0 { // only their size and contrast need the image
 			summary = annotation.Summarise(members, stretchedImage(members, white))
 		}
-		return summary
+		return result{Summary: summary}
 	}
 	return mapSet(ctx, d.Workers, set, func(_ int, sample Sample) (annotation.Summary, error) {
-		return cached(ctx, d, key{digest: sample.Digest, kind: kindSummary, white: white}, sample, summarise)
+		r, err := d.cached(ctx, key{Digest: sample.Digest, Kind: kindSummary, White: white}, sample, summarise)
+		return r.Summary, err
 	})
 }
 
@@ -137,21 +141,21 @@ func (d *Describer) uncached() *Describer { return &Describer{Workers: d.Workers
 
 // whiteLevel is [imagefile.WhiteLevel] for a set. It decodes only 16-bit images.
 func (d *Describer) whiteLevel(ctx context.Context, set Set) (white int, failure error) {
-	whiteOf := func(members []loop.Member) int {
+	whiteOf := func(members []loop.Member) result {
 		if file := header(members); file == nil || !file.MayHave16Bits() {
-			return 0
+			return result{}
 		}
-		return imagefile.WhiteOf(Image(members))
+		return result{White: imagefile.WhiteOf(Image(members))}
 	}
 
 	white = imagefile.CommonWhite(func(yield func(int) bool) {
 		for sample, err := range set {
-			level := 0
+			var r result
 			if err == nil {
-				level, err = cached(ctx, d, key{digest: sample.Digest, kind: kindWhite}, sample, whiteOf)
+				r, err = d.cached(ctx, key{Digest: sample.Digest, Kind: kindWhite}, sample, whiteOf)
 			}
 			failure = err
-			if err != nil || !yield(level) {
+			if err != nil || !yield(r.White) {
 				return
 			}
 		}
@@ -166,15 +170,16 @@ func stretchedImage(members []loop.Member, white int) image.Image {
 }
 
 // cached returns the result with that key, and computes it on a miss.
-func cached[T any](ctx context.Context, d *Describer, k key, sample Sample, describe func([]loop.Member) T) (T, error) {
-	if value, ok := d.cache.Get(k); ok {
-		return value.(T), nil
+func (d *Describer) cached(ctx context.Context, k key, sample Sample, describe func([]loop.Member) result) (result, error) {
+	r, isFound := d.peek(k)
+	var err error
+	if !isFound {
+		r, err = compute(ctx, d, sample, describe)
 	}
-	value, err := compute(ctx, d, sample, describe)
 	if err == nil {
-		d.store(k, value)
+		d.store(k, r)
 	}
-	return value, err
+	return r, err
 }
 
 // compute reads a sample, and describes it within the describer's limits. A decoder's panic becomes an error.

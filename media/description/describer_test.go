@@ -163,10 +163,10 @@ func TestViewsCountTowardsTheBoundOfTheCache(t *testing.T) {
 	var d Describer
 	megabyte := &neighbours.Views{make([]float32, 1<<18)}
 	for i := range 65 {
-		d.store(key{white: i}, megabyte)
+		d.store(key{White: i}, result{Views: []*neighbours.Views{megabyte}})
 	}
 
-	if _, ok := d.cache.Get(key{white: 0}); ok {
+	if _, ok := d.cache.Get(key{White: 0}); ok {
 		t.Error("the cache holds more than 64 MiB")
 	}
 }

@@ -14,6 +14,9 @@
 // takes the recent versions, without their blank and repeated frames. [Inspector.Measure] gives the measures of a
 // version's new images, for the alert on changed photographs.
 //
+// A Pool decodes each photograph once: it describes it in the framing of the space's last comparison, which rarely
+// changes. An [Archive] passes the descriptions of samples and of labelled objects to a server's next process.
+//
 // # Failures
 //
 // A read error fails the call, and is not cached. A sample without a readable image is no error: it has no views.
@@ -21,4 +24,5 @@
 // # Rules guarded here
 //
 // C35: [Describer.Forget] drops everything that was derived from samples. The gate drops a Reference with its dataset.
+// [Archive.Advance] removes the archive.
 package description

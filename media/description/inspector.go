@@ -27,7 +27,7 @@ func (in *Inspector) Compare(
 	if err != nil {
 		return nil, nil, err
 	}
-	compared, err := in.CompareWith(ctx, reference, untilted, samples)
+	compared, err := in.CompareWith(ctx, space, reference, untilted, samples)
 	return compared.Views, compared.Usable, err
 }
 
@@ -39,11 +39,14 @@ type Compared struct {
 }
 
 // CompareWith is [Inspector.Compare] for the given real images.
-func (in *Inspector) CompareWith(ctx context.Context, reference *Reference, untilted, samples Set) (Compared, error) {
+func (in *Inspector) CompareWith(
+	ctx context.Context, space *loop.Space, reference *Reference, untilted, samples Set,
+) (Compared, error) {
 	framing, err := reference.framing(ctx, &in.Describer, untilted)
 	if err != nil {
 		return Compared{}, err
 	}
+	in.noteFraming(space, framing)
 
 	real, err := reference.describe(ctx, &in.Describer, framing)
 	if err != nil {

@@ -42,7 +42,6 @@ func (in *Inspector) Measure(
 		return nil, nil
 	}
 
-	oneThread := &Describer{Reserve: in.Reserve}
 	set := func(yield func(Sample, error) bool) {
 		wanted := maps.Clone(chosen)
 		takeOnce := func(d loop.Digest) bool {
@@ -52,7 +51,7 @@ func (in *Inspector) Measure(
 		}
 		in.Read(ctx, s, version, takeOnce)(yield)
 	}
-	found, err := oneThread.screen(ctx, set, screenOptions{needsMeasures: true})
+	found, err := in.screen(ctx, set, screenOptions{needsMeasures: true, expected: in.expectedCutting(s, version.Samples)})
 	if err != nil || found.problem() != "" {
 		return nil, err
 	}

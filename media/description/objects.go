@@ -41,14 +41,15 @@ func (in *Inspector) ScoreObjects(ctx context.Context, reference *Reference, sam
 
 // ObjectClasses returns the class of each sample's first object, or "".
 func (d *Describer) ObjectClasses(ctx context.Context, set Set) ([]string, error) {
-	firstClass := func(members []loop.Member) string {
+	firstClass := func(members []loop.Member) (r result) {
 		if located, _ := annotation.Locate(members); located != nil {
-			return located[0].Class
+			r.Summary.Class = located[0].Class
 		}
-		return ""
+		return r
 	}
 	return mapSet(ctx, d.Workers, set, func(_ int, sample Sample) (string, error) {
-		return cached(ctx, d, key{digest: sample.Digest, kind: kindObjectClass}, sample, firstClass)
+		r, err := d.cached(ctx, key{Digest: sample.Digest, Kind: kindObjectClass}, sample, firstClass)
+		return r.Summary.Class, err
 	})
 }
 
@@ -56,32 +57,35 @@ func (r *Reference) describeObjects(ctx context.Context, d *Describer, pixels in
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return memoised(r.objects, maxFramings, pixels, func() ([]objects.Object, error) {
-		byImage, err := d.uncached().objects(ctx, r.Labelled(ctx), objectsPerPhotograph, pixels)
+		byImage, err := d.objects(ctx, r.Labelled(ctx), objectsPerPhotograph, pixels)
 		return slices.Concat(byImage...), err
 	})
 }
 
-// objects describes up to limit objects of each sample. Most samples are compared once, so it caches nothing.
+// objects describes up to limit objects of each sample.
 func (d *Describer) objects(ctx context.Context, set Set, limit, pixels int) ([][]objects.Object, error) {
 	white, err := d.whiteLevel(ctx, set)
 	if err != nil {
 		return nil, err
 	}
 
-	describe := func(members []loop.Member) []objects.Object {
+	describe := func(members []loop.Member) result {
 		located, _ := annotation.Locate(members)
 		if located == nil {
-			return nil
+			return result{}
 		}
 		img := stretchedImage(members, white)
 		if img == nil {
-			return nil
+			return result{}
 		}
 
 		chosen := objects.Subset(located, limit, func(o annotation.Object) string { return o.Class })
-		return lists.Map(chosen, func(o annotation.Object) objects.Object { return objects.Describe(img, o, pixels) })
+		described := lists.Map(chosen, func(o annotation.Object) objects.Object { return objects.Describe(img, o, pixels) })
+		return result{Objects: described}
 	}
 	return mapSet(ctx, d.Workers, set, func(_ int, sample Sample) ([]objects.Object, error) {
-		return compute(ctx, d, sample, describe)
+		k := key{Digest: sample.Digest, Kind: kindObjects, White: white, Pixels: pixels, Limit: limit}
+		r, err := d.cached(ctx, k, sample, describe)
+		return r.Objects, err
 	})
 }

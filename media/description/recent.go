@@ -3,23 +3,19 @@ package description
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
 
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/media/annotation"
-	"hone/media/imagefile"
 	"hone/media/quality/neighbours"
 	"hone/media/quality/objects"
 )
 
 // A campaign may follow a dataset that gets a version for each day's photographs. This file pools the versions that a
-// round compares its samples with. Nothing is cached between rounds, so an erased or expired image is not used again.
+// round compares its samples with. It lists their images for each round, so an erased or expired one is not used again.
 
 // A pool takes older versions until it has this many usable images, or this many with labelled objects.
 const (
@@ -72,8 +68,12 @@ func (in *Inspector) Pool(ctx context.Context, s *loop.Space, c Candidates) (*Po
 			break
 		}
 
-		keep := thinned(maxRealViews*4/3, max(newImages, version.Samples)) // a quarter is held out
-		found, err := in.screen(ctx, p.read(ctx, version, keep), screenOptions{needsObjects: c.Objects})
+		keep := thinned(maxReadImages, max(newImages, version.Samples))
+		options := screenOptions{needsObjects: c.Objects, workers: in.Workers}
+		if isNew && !c.Objects {
+			options.expected = in.expectedCutting(s, newImages)
+		}
+		found, err := in.screen(ctx, p.read(ctx, version, keep), options)
 		if err != nil {
 			return nil, err
 		}
@@ -110,17 +110,23 @@ func (p *Pool) Reference() *Reference {
 	r := NewReference(p.Images(), func(ctx context.Context, limit int) Set {
 		return p.images(ctx, limit, neighbours.HeldOut)
 	})
+	r.pool = p
 	r.Labelled = func(ctx context.Context) Set {
 		return p.images(ctx, objects.MaxPhotographs, func([32]byte) bool { return false })
 	}
 	return r
 }
 
+// chosen thins the usable images to limit.
+func (p *Pool) chosen(limit int) []loop.Digest {
+	return lists.Head(inRandomOrder(maps.Keys(p.usable)), limit)
+}
+
 // images thins the usable images to about limit, and yields each once, unless skip selects it.
 func (p *Pool) images(ctx context.Context, limit int, skip func([32]byte) bool) Set {
-	digests := inRandomOrder(maps.Keys(p.usable))
+	digests := p.chosen(limit)
 	return func(yield func(Sample, error) bool) {
-		wanted := lists.Set(lists.Head(digests, limit))
+		wanted := lists.Set(digests)
 		takeOnce := func(d loop.Digest) bool {
 			isWanted := wanted[d] && !skip(d)
 			delete(wanted, d)
@@ -140,91 +146,4 @@ func (p *Pool) images(ctx context.Context, limit int, skip func([32]byte) bool) 
 // inRandomOrder sorts digests. That order has nothing to do with the images, and is always the same.
 func inRandomOrder(digests iter.Seq[loop.Digest]) []loop.Digest {
 	return slices.SortedFunc(digests, func(a, b loop.Digest) int { return slices.Compare(a[:], b[:]) })
-}
-
-// screening sorts the images of one dataset version.
-type screening struct {
-	usable                                  []loop.Digest
-	blank, repeated, unreadable, unlabelled int
-	// measures has those of each usable image, if they were requested.
-	measures []neighbours.Measures
-}
-
-type screenOptions struct{ needsObjects, needsMeasures bool }
-
-// screen finds the images that are neither blank nor repeat another one.
-func (d *Describer) screen(ctx context.Context, set Set, o screenOptions) (found screening, _ error) {
-	white, err := d.uncached().whiteLevel(ctx, set)
-	if err != nil {
-		return found, err
-	}
-
-	type examined struct {
-		digest       loop.Digest
-		lacksObjects bool
-		frame        *frame
-		measures     neighbours.Measures
-	}
-	all, err := mapSet(ctx, d.Workers, set, func(_ int, sample Sample) (examined, error) {
-		return compute(ctx, d, sample, func(members []loop.Member) examined {
-			if o.needsObjects {
-				if located, _ := annotation.Locate(members); len(located) == 0 {
-					return examined{lacksObjects: true}
-				}
-			}
-			img := Image(members)
-			if img == nil {
-				return examined{}
-			}
-
-			// The white level differs between versions, so the measures come before the stretch.
-			e := examined{digest: sample.Digest}
-			if o.needsMeasures {
-				e.measures = neighbours.Measure(img)
-			}
-			imagefile.Stretch(img, 0, white)
-			e.frame = frameOf(img)
-			return e
-		})
-	})
-
-	var distinct []*frame
-	for _, e := range all {
-		switch {
-		case e.lacksObjects:
-			found.unlabelled++
-		case e.frame == nil:
-			found.unreadable++
-		case e.frame.isBlank():
-			found.blank++
-		case slices.ContainsFunc(distinct, e.frame.repeats):
-			found.repeated++
-		default:
-			distinct = append(distinct, e.frame)
-			found.usable = append(found.usable, e.digest)
-			found.measures = append(found.measures, e.measures)
-		}
-	}
-	return found, err
-}
-
-// problem says why the version must not steer, or returns "". The few images that remain of a day on which the camera
-// has failed are no sample of deployment.
-func (s *screening) problem() string {
-	faulty := s.blank + s.repeated + s.unreadable
-	usable := len(s.usable)
-	images := humanize.Count(faulty+usable, "examined image")
-	switch {
-	case usable >= neighbours.MinReal, usable > faulty:
-		return ""
-	case faulty == 0 && s.unlabelled > 0:
-		return "it has no labelled objects"
-	case faulty == 0:
-		return "its images were erased, or are copies of a few"
-	case s.blank >= max(s.repeated, s.unreadable):
-		return fmt.Sprintf("it is black or blank in %d of %s", s.blank, images)
-	case s.repeated >= s.unreadable:
-		return fmt.Sprintf("it repeats a frame in %d of %s, as a frozen camera does", s.repeated, images)
-	}
-	return fmt.Sprintf("it cannot be decoded in %d of %s", s.unreadable, images)
 }

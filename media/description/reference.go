@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"hone/loop"
 	"hone/media/quality/neighbours"
@@ -15,6 +14,8 @@ import (
 const (
 	// maxRealViews is about the most real images, or tiles of them, that samples are compared with.
 	maxRealViews = 1500
+	// maxReadImages leaves about that many, because a quarter is held out.
+	maxReadImages = maxRealViews * 4 / 3
 	// A Reference starts afresh when it has cached this many choices of a framing, or views in this many framings.
 	// Campaigns add one choice each, and mostly share a framing.
 	maxChoices  = 1000
@@ -29,7 +30,8 @@ type Reference struct {
 
 	size     int
 	steering func(ctx context.Context, limit int) Set
-	latest   atomic.Pointer[neighbours.Framing]
+	// pool is set if the images are those of a Pool.
+	pool *Pool
 
 	mu      sync.Mutex
 	choices map[loop.Digest]neighbours.Framing // by a hash of the digests of the samples that decided
@@ -48,9 +50,6 @@ func NewReference(size int, steering func(ctx context.Context, limit int) Set) *
 		objects:  map[int][]objects.Object{},
 	}
 }
-
-// LatestFraming returns the framing of the latest comparison with the reference, or nil if there was none.
-func (r *Reference) LatestFraming() *neighbours.Framing { return r.latest.Load() }
 
 // framing chooses the framing, once for each set of samples.
 func (r *Reference) framing(ctx context.Context, d *Describer, samples Set) (neighbours.Framing, error) {
@@ -72,14 +71,14 @@ func (r *Reference) framing(ctx context.Context, d *Describer, samples Set) (nei
 
 // describe returns the views of the real images that steer, or of tiles of them.
 func (r *Reference) describe(ctx context.Context, d *Describer, f neighbours.Framing) ([]*neighbours.Views, error) {
-	r.latest.Store(&f)
-
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return memoised(r.views, maxFramings, f, func() ([]*neighbours.Views, error) {
-		real := r.steering(ctx, maxRealViews*4/3) // a quarter is held out, which leaves about maxRealViews
-		tilesPerImage := max(1, maxRealViews/r.size)
-		parts, err := d.Parts(ctx, real, f, tilesPerImage)
+		if r.pool != nil {
+			parts, err := r.pool.parts(ctx, d, cutting{f, partsPerImage(r.size)})
+			return slices.Concat(parts...), err
+		}
+		parts, err := d.Parts(ctx, r.steering(ctx, maxReadImages), f, partsPerImage(r.size))
 		return slices.Concat(parts...), err
 	})
 }

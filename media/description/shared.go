@@ -26,7 +26,7 @@ func (d *Describer) Export(digest loop.Digest, method string) []byte {
 		return nil
 	}
 	framing := neighbours.WholeFraming(image.Pt(side, side), image.Pt(side, side))
-	views := d.cachedViews(key{digest, kindViews, white, framing})
+	views := d.cachedViews(viewsKey(digest, white, framing))
 	if views == nil || framing.Side() != side {
 		return nil
 	}
@@ -36,9 +36,8 @@ func (d *Describer) Export(digest loop.Digest, method string) []byte {
 }
 
 func (d *Describer) cachedViews(k key) *neighbours.Views {
-	value, _ := d.cache.Get(k)
-	views, _ := value.(*neighbours.Views)
-	return views
+	r, _ := d.cache.Get(k)
+	return r.wholeViews()
 }
 
 // Remote is a server's samples.
@@ -66,7 +65,7 @@ func (d *Describer) RemoteViews(
 	for i, digest := range digests {
 		all[i] = decodeViews(exported[digest], shape)
 		if all[i] == nil {
-			all[i] = d.cachedViews(key{digest, kindViews, white, framing.Whole()})
+			all[i] = d.cachedViews(viewsKey(digest, white, framing))
 		}
 		if all[i] == nil {
 			missing = append(missing, i)

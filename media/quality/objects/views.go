@@ -33,7 +33,7 @@ const (
 // Object is a labelled object, with a vector for each view.
 type Object struct {
 	Class string
-	views [numViews][]float64
+	Views [numViews][]float64
 }
 
 // Describe describes an object within an upright image. Its size is relative to the image's. An image with more than
@@ -49,7 +49,7 @@ func Describe(img image.Image, o annotation.Object, maxPixels int) Object {
 	crop := resize(img, region, size, draw.CatmullRom)
 	thumbnail := resize(crop, crop.Rect, image.Pt(thumbnailSide, thumbnailSide), draw.BiLinear)
 
-	return Object{Class: o.Class, views: [numViews][]float64{
+	return Object{Class: o.Class, Views: [numViews][]float64{
 		viewSize:      {math.Log(width * height / pixels)},
 		viewAspect:    {math.Log(width / height)},
 		viewTone:      tone(thumbnail),

@@ -76,7 +76,7 @@ func objectScores(generated, real side) []float64 {
 // standardise returns one dimension of a view for both sides, as deviations from the generated objects of the same
 // class. A real object that is darker than those can then vote for the darker objects of every class.
 func standardise(generated, real side, view, dimension int) (ofGenerated, ofReal []float64) {
-	value := func(o Object) float64 { return o.views[view][dimension] }
+	value := func(o Object) float64 { return o.Views[view][dimension] }
 	ofGenerated = lists.Map(generated.objects, value)
 	ofReal = lists.Map(real.objects, value)
 
@@ -91,7 +91,7 @@ func standardise(generated, real side, view, dimension int) (ofGenerated, ofReal
 
 // logVotes returns the logarithm of each generated object's votes in a view, relative to the mean of its class.
 func logVotes(generated, real side, view int) []float64 {
-	dimensions := len(real.objects[0].views[view])
+	dimensions := len(real.objects[0].Views[view])
 	ofGenerated := make([][]float64, dimensions)
 	ofReal := make([][]float64, dimensions)
 	for d := range dimensions {

@@ -44,8 +44,8 @@ func TestTheRealSizeScoresHighestAtAnyResolution(t *testing.T) {
 }
 
 func TestSharpnessIsMeasuredAtTheCommonResolution(t *testing.T) {
-	small := square("a", 40, 200, 1).views[viewSharpness]
-	large := square("a", 40, 200, 4).views[viewSharpness]
+	small := square("a", 40, 200, 1).Views[viewSharpness]
+	large := square("a", 40, 200, 4).Views[viewSharpness]
 
 	if math.Abs(small[1]-large[1]) > 0.1 {
 		t.Errorf("got %.2f in a large photograph, want about %.2f", large, small)
