@@ -31,7 +31,8 @@
 // Shards are hashed and committed in the background (shard_file.go).
 //
 // A [Folder] is the training data of hone run: plain files that follow a campaign from version to version. Both may
-// also have labelled real examples (mixing*.go). A [Numbering] gives an export the class numbers of a training.
+// also have labelled real examples (mixing*.go). A lasting Folder converts and writes each photograph only once
+// (kept_images.go). A [Numbering] gives an export the class numbers of a training.
 //
 // Both warn of truncated images and of identical samples, and still write them (defects.go).
 //

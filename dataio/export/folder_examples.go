@@ -2,6 +2,7 @@ package export
 
 import (
 	"encoding/json"
+	"image"
 	"iter"
 	"path/filepath"
 
@@ -21,7 +22,10 @@ type Example struct {
 	// Row is its line in the format jsonl, without Hone's metadata. The fields below are for the other formats.
 	Row map[string]any
 	// Files has the paths of its files, the main one first.
-	Files   []string
+	Files []string
+	// SHA256 is that of the main file. Size is zero unless that is an image whose size is known.
+	SHA256  loop.Digest
+	Size    image.Point
 	Class   string
 	Text    *string
 	Objects []annotation.Object
@@ -50,6 +54,8 @@ func (f *Folder) example(key string) Example {
 	}
 
 	record := f.recordOf(key)
+	example.SHA256 = record.SHA256
+	example.Size = image.Pt(record.Width, record.Height)
 	example.Text = record.Text
 	example.Objects = record.Objects
 

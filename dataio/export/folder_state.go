@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"time"
 
 	"hone/internal/rescue"
@@ -111,6 +112,9 @@ func (f *Folder) restore() error {
 	return errors.Join(os.MkdirAll(f.Dir, 0o777), os.MkdirAll(f.Dir+aboutSuffix, 0o777))
 }
 
+// keptLink matches the links to [keptImages], which are as old as those.
+var keptLink = regexp.MustCompile(`^(` + realPrefix + `|` + guessPrefix + `)\d+-\d+\.`)
+
 // keepOlderFiles saves the files that a training script has moved into a lasting folder (C42).
 func (f *Folder) keepOlderFiles(state *folderState) error {
 	const clockSkew = time.Minute // between this machine and a file server
@@ -118,7 +122,7 @@ func (f *Folder) keepOlderFiles(state *folderState) error {
 	older := map[string]string{}
 	f.walkFiles(func(path string, info fs.FileInfo) {
 		_, isSample := state.Samples[keyOfFile(path)]
-		if !isSample && info.ModTime().Before(state.Saved.Add(-clockSkew)) {
+		if !isSample && !keptLink.MatchString(info.Name()) && info.ModTime().Before(state.Saved.Add(-clockSkew)) {
 			older[path[len(f.Dir)+1:]] = path
 		}
 	})

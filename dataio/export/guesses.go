@@ -1,7 +1,6 @@
 package export
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math"
@@ -9,10 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/imageconvert"
 )
 
 // This file adds unlabelled photographs to a [Folder] of class folders, under guessed classes. They are in no index and
@@ -30,25 +27,19 @@ const (
 	// The guesses are repeated to guessesPerSample copies for each sample, but to at most maxGuessCopies each on average.
 	guessesPerSample = 2
 	maxGuessCopies   = 25
-	// convertedGuessesDir lies beside the folder. It has the guesses that needed the samples' file type.
-	convertedGuessesDir = "guesses"
 )
 
 // IsGuess reports whether a file is a copy of a guess.
 func (f *Folder) IsGuess(file string) bool { return strings.HasPrefix(keyOfFile(file), guessPrefix) }
 
-func (f *Folder) addGuesses() error {
+func (f *Folder) addGuesses() (err error) {
 	guesses, err := f.Guess(f)
 	if err != nil {
 		return err
 	}
 
-	// An erased photograph is no longer among the guesses, so its converted copy goes too.
-	converted := filepath.Join(f.Dir+aboutSuffix, convertedGuessesDir)
-	isCurrent := lists.Set(lists.Map(guesses, func(g Guess) string { return g.ID }))
-	if err := filetree.Prune(converted, func(name string) bool { return isCurrent[keyOfFile(name)] }); err != nil {
-		return err
-	}
+	kept := f.openKept(keptGuessesDir)
+	defer func() { err = errors.Join(err, kept.close()) }()
 
 	samples := lists.Filter(lists.SortedKeys(f.samples), func(key string) bool { return !f.IsReal(key) })
 	if len(guesses) == 0 || len(samples) == 0 {
@@ -58,28 +49,22 @@ func (f *Folder) addGuesses() error {
 	total := min(guessesPerSample*len(samples), maxGuessCopies*len(guesses))
 
 	for i, copies := range shareCopies(guesses, max(total, len(guesses))) {
-		image, err := readGuess(guesses[i], extension, converted)
-		if err != nil {
+		if err := f.addGuess(kept, guesses[i], extension, i+1, copies); err != nil {
 			return fmt.Errorf("%s: %w", guesses[i].Path, err)
-		}
-		paths := lists.Tabulate(copies, func(n int) string {
-			name := fmt.Sprintf("%s%d-%d%s", guessPrefix, i+1, n+1, filepath.Ext(image.Ext))
-			return filepath.Join(f.classDir(guesses[i].Class), name)
-		})
-		if err := writeCopies(paths, image.Bytes); err != nil {
-			return err
 		}
 	}
 	return nil
 }
 
-// writeCopies writes a file, and links the other paths to it. None is a link to the original, which a trainer could change.
-func writeCopies(paths []string, content []byte) (err error) {
-	if len(paths) > 0 {
-		err = os.WriteFile(paths[0], content, 0o666)
-	}
-	for i := 1; i < len(paths) && err == nil; i++ {
-		err = linkOrCopy(paths[0], paths[i])
+// addGuess links some copies of a guess into its class's folder, in the file type of an extension.
+func (f *Folder) addGuess(kept *keptImages, guess Guess, extension string, number, copies int) error {
+	image, err := kept.get(guess.ID, extension, func() (loop.Member, error) {
+		content, err := os.ReadFile(guess.Path)
+		return loop.Member{Ext: filepath.Base(guess.Path), Bytes: content}, err
+	})
+	for n := 1; n <= copies && err == nil; n++ {
+		name := fmt.Sprintf("%s%d-%d%s", guessPrefix, number, n, filepath.Ext(image.Name))
+		err = linkOrCopy(kept.path(image), filepath.Join(f.classDir(guess.Class), name))
 	}
 	return err
 }
@@ -102,22 +87,4 @@ func shareCopies(guesses []Guess, total int) []int {
 		due -= float64(copies[i])
 	}
 	return copies
-}
-
-// readGuess returns a guess's image in the samples' file type. It keeps a converted image in dir for the next night.
-func readGuess(guess Guess, extension, dir string) (loop.Member, error) {
-	kept := filepath.Join(dir, guess.ID+extension)
-	if content, err := os.ReadFile(kept); err == nil {
-		return loop.Member{Ext: kept, Bytes: content}, nil
-	}
-
-	content, err := os.ReadFile(guess.Path)
-	if err != nil {
-		return loop.Member{}, err
-	}
-	image, err := imageconvert.Convert(loop.Member{Ext: filepath.Base(guess.Path), Bytes: content}, extension)
-	if err != nil || bytes.Equal(image.Bytes, content) {
-		return image, err
-	}
-	return image, errors.Join(os.MkdirAll(dir, 0o777), writeAtomic(kept, image.Bytes))
 }

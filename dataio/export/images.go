@@ -93,6 +93,24 @@ type pendingFile struct {
 	path      string
 	content   []byte
 	setDigest func(loop.Digest)
+	// link, if set, replaces content.
+	link *pendingLink
+}
+
+// pendingLink names an existing file.
+type pendingLink struct {
+	to     string
+	digest loop.Digest
+}
+
+func (f *pendingFile) write() (loop.Digest, error) {
+	if err := os.MkdirAll(filepath.Dir(f.path), 0o777); err != nil {
+		return loop.Digest{}, err
+	}
+	if f.link != nil {
+		return f.link.digest, linkOrCopy(f.link.to, f.path)
+	}
+	return sha256.Sum256(f.content), writeAtomic(f.path, f.content)
 }
 
 // flush writes and hashes the pending files on all cores, and then writes the lines of their records. Files are not
@@ -105,14 +123,7 @@ func (w *imageWriter) flush() error {
 
 	digests := make([]loop.Digest, len(files))
 	errs := make([]error, len(files))
-	lists.ParallelFor(runtime.GOMAXPROCS(0))(len(files), func(i int) {
-		f := &files[i]
-		digests[i] = sha256.Sum256(f.content)
-		errs[i] = os.MkdirAll(filepath.Dir(f.path), 0o777)
-		if errs[i] == nil {
-			errs[i] = writeAtomic(f.path, f.content)
-		}
-	})
+	lists.ParallelFor(runtime.GOMAXPROCS(0))(len(files), func(i int) { digests[i], errs[i] = files[i].write() })
 	if err := cmp.Or(errs...); err != nil {
 		return err
 	}

@@ -1,12 +1,11 @@
 package export
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -20,8 +19,6 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
-	"hone/media/imageconvert"
-	"hone/media/imagefile"
 )
 
 // This file mixes labelled real examples into a [Folder]. A script draws all files equally often, so an example gets
@@ -63,12 +60,19 @@ type mixer struct {
 	hasDroppedPoints bool
 	// missing has the keys or kinds of files that the sample has, and some real example lacks.
 	missing []string
+	// kept is nil unless the folder is lasting.
+	kept *keptImages
 	// list receives the line of each copy.
 	list func(key string, line []byte)
 }
 
 // mix adds the real examples, and returns the keys of all that the folder then has. keys are those of the samples.
-func (f *Folder) mix(e *Export, keys []string) ([]string, error) {
+func (f *Folder) mix(e *Export, keys []string) (_ []string, err error) {
+	var kept *keptImages
+	if f.IsLasting {
+		kept = f.openKept(keptLabelsDir)
+		defer func() { err = errors.Join(err, kept.close()) }()
+	}
 	if f.Mixing == nil || len(keys) == 0 {
 		return keys, nil
 	}
@@ -76,6 +80,7 @@ func (f *Folder) mix(e *Export, keys []string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.kept = kept
 
 	total := m.copiesFor(len(keys))
 	if f.Mixing.Alone {
@@ -269,7 +274,7 @@ func classList(classes []string) string {
 
 // add writes an example under each of the keys.
 func (m *mixer) add(example *labelled.Example, keys []string) error {
-	content, err := example.Load()
+	content, err := m.load(example)
 	if err != nil {
 		return err
 	}
@@ -281,7 +286,7 @@ func (m *mixer) add(example *labelled.Example, keys []string) error {
 	}
 
 	first := keys[0]
-	if err := m.writeFiles(content, realRow(first, example.Path)); err != nil {
+	if err := m.writeFiles(example, content, realRow(first, example.Path)); err != nil {
 		return fmt.Errorf("%s: %w", example.Path, err)
 	}
 	m.list(first, m.samples[first].line)
@@ -300,6 +305,14 @@ func (m *mixer) add(example *labelled.Example, keys []string) error {
 		}
 	}
 	return nil
+}
+
+// load omits the content of a picture that may be kept.
+func (m *mixer) load(example *labelled.Example) (*labelled.Content, error) {
+	if labels := example.Labels(); labels != nil && m.kept != nil {
+		return &labelled.Content{Picture: labels}, nil
+	}
+	return example.Load()
 }
 
 func realRow(key, example string) *api.Row {
@@ -328,99 +341,4 @@ func (m *mixer) addRecord(values map[string]json.RawMessage, keys []string) erro
 	}
 	m.noteMissing(lists.SortedKeys(values), lists.SortedKeys(m.sample))
 	return nil
-}
-
-// writeFiles writes an example's first copy, and records its line.
-func (m *mixer) writeFiles(content *labelled.Content, row *api.Row) (err error) {
-	var line bytes.Buffer
-	writer := imageWriter{lines: json.NewEncoder(&line), e: m.e}
-	if content.Picture != nil {
-		err = m.writePicture(&writer, row, content.Picture)
-	} else {
-		err = m.writeMembers(&filesWriter{writer}, row, content.Members)
-	}
-	m.samples[row.Key] = folderSample{line: line.Bytes()}
-	return err
-}
-
-func (m *mixer) writePicture(writer *imageWriter, row *api.Row, picture *annotation.Picture) error {
-	image, err := m.convert(loop.Member{Ext: picture.Name, Bytes: picture.Content})
-	if err != nil {
-		return err
-	}
-	picture.Name = image.Ext
-	picture.Content = image.Bytes
-	picture.Orientation = imagefile.Orientation(image.Bytes)
-
-	picture.Class = m.spelling[picture.Class]
-	picture.Objects, _ = fitPoints(picture.Objects, m.generated) // realClasses has reported the error
-	m.dropStrayPoints(picture.Objects)
-	for i := range picture.Objects {
-		picture.Objects[i].Class = m.spelling[picture.Objects[i].Class]
-	}
-	if err := writer.addPicture(row, picture, true /* imported */); err != nil {
-		return err
-	}
-	return writer.flush()
-}
-
-func (m *mixer) writeMembers(writer *filesWriter, row *api.Row, members []loop.Member) (err error) {
-	main := &members[0]
-	if annotation.KindOf(main.Ext) == annotation.Image {
-		*main, err = m.convert(*main)
-	} else { // such as a sound, which belongs in the folder of the samples' sounds
-		main.Ext = filepath.Dir(m.record.File) + filepath.Ext("."+main.Ext)
-	}
-	if err != nil {
-		return err
-	}
-
-	members = m.chooseReading(members)
-
-	// A list of files and labels does not say whether those are texts or classes, but the samples do.
-	text := lists.Find(members, func(member *loop.Member) bool { return member.Ext == textMember })
-	needsClass := m.record.Class != "" && m.record.Text == nil && annotation.StatedClass(members) == ""
-	if text != nil && needsClass {
-		text.Ext = "class.txt"
-	}
-	return writer.write([]entry{{row: row, sample: &api.Sample{Members: members}}}, nil)
-}
-
-// chooseReading reduces an example whose table was read both as rows and as standard labels to the samples' form.
-func (m *mixer) chooseReading(members []loop.Member) []loop.Member {
-	ofSample := lists.Set(lists.Map(lists.SortedKeys(m.record.Others), filepath.Dir))
-	isInSample := func(name string) bool { return ofSample[filepath.Dir(pathOfMember("", name, false /* isImage */))] }
-	hasRows := slices.ContainsFunc(members, func(member loop.Member) bool { return member.Ext == folder.RowsMember })
-	surplus := []string{folder.RowsMember}
-	if isInSample(folder.RowsMember) {
-		surplus = []string{"boxes.json", "keypoints.json", textMember}
-	}
-
-	kept := lists.Filter(members, func(member loop.Member) bool {
-		return !hasRows || isInSample(member.Ext) || !slices.Contains(surplus, member.Ext)
-	})
-	if len(kept) == 1 { // it would have no label
-		return members
-	}
-	return kept
-}
-
-// convert gives an image the samples' file type.
-func (m *mixer) convert(image loop.Member) (loop.Member, error) {
-	wanted := filepath.Ext(m.record.File)
-	converted, err := imageconvert.Convert(image, wanted)
-	m.noteMissing([]string{"*" + filepath.Ext(converted.Ext)}, []string{"*" + wanted})
-	return converted, err
-}
-
-// linkOrCopy gives a file a second name, or copies it on a file system without hard links.
-func linkOrCopy(from, to string) error {
-	if os.Link(from, to) == nil {
-		return nil
-	}
-	content, err := os.ReadFile(from)
-	if err != nil {
-		return err
-	}
-	return writeAtomic(to, content)
 }

@@ -10,6 +10,6 @@
 //
 // # Failures
 //
-// [Read] reads every example once, so that a damaged file fails before any training. It keeps only digests. An example
+// [Read] reads every example once, so that a damaged file fails before any training. It keeps only labels and digests. An example
 // that has changed since then is an error, because all arms of an experiment must train on the same ones.
 package labelled

@@ -56,7 +56,7 @@ func (r *reader) readObjects() error {
 	for _, example := range r.Source.Examples {
 		r.add(example.Image, func() (*Content, error) {
 			picture, err := example.Read(r.Source.Files)
-			return &Content{Picture: picture}, err
+			return &Content{Picture: picture, lostOrientation: example.IgnoresOrientation}, err
 		})
 	}
 	return nil

@@ -36,7 +36,13 @@ type Set struct {
 type Example struct {
 	// Path is that of its main file.
 	Path string
+	// ImageDigest is the SHA-256 of its picture's content. It is zero unless the format has pictures.
+	ImageDigest loop.Digest
+	// HasFileAsPicture is set if that content is the whole file at Path.
+	HasFileAsPicture bool
 
+	// labels is its picture without the content.
+	labels *annotation.Picture
 	read   func() (*Content, error)
 	digest loop.Digest
 }
@@ -52,6 +58,8 @@ type Content struct {
 
 	// files has those from which Picture was read, if they have the standard names.
 	files []loop.Member
+	// lostOrientation is set if Picture lacks the EXIF orientation of its file, because the labels ignore that.
+	lostOrientation bool
 }
 
 // AsSample returns the files that a generator would write for the example.
@@ -77,6 +85,21 @@ func (c *Content) AsSample() (members []loop.Member, err error) {
 
 // Read reads the examples of a folder for a format of training data, such as yolo.
 func Read(dir string, options realdata.Options) (*Set, error) {
+	set, err := list(dir, options)
+	if err != nil {
+		return nil, err
+	}
+	return set, set.verify()
+}
+
+// LacksLabels reports whether [Read] would return ErrNoLabels.
+func LacksLabels(dir string, options realdata.Options) bool {
+	_, err := list(dir, options)
+	return errors.Is(err, ErrNoLabels)
+}
+
+// list finds the examples, which are not verified yet.
+func list(dir string, options realdata.Options) (*Set, error) {
 	options.Use = realdata.Training
 	source, err := realdata.Open(dir, options)
 	if err != nil {
@@ -96,7 +119,7 @@ func Read(dir string, options realdata.Options) (*Set, error) {
 	}
 
 	source.Examples = r.found
-	return &r.Set, r.verify()
+	return &r.Set, nil
 }
 
 // Join returns the examples of two sets. Either may be nil.
@@ -130,9 +153,11 @@ func (s *Set) verify() error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", example.Path, err)
 		}
-		example.digest = content.digest()
+		example.digest, example.ImageDigest = content.digests()
 
 		if picture := content.Picture; picture != nil {
+			example.labels = withoutContent(picture)
+			example.HasFileAsPicture = !content.lostOrientation
 			s.Source.Examples[i].Class = picture.Class
 			s.Source.Examples[i].Objects = picture.Objects
 			classes[picture.Class] = true
@@ -155,20 +180,48 @@ func (s *Set) Paths() []string {
 // Load returns an example's content, which the caller may change.
 func (e *Example) Load() (*Content, error) {
 	content, err := e.read()
-	if err != nil || content.digest() != e.digest {
+	var digest loop.Digest
+	if err == nil {
+		digest, _ = content.digests()
+	}
+	if err != nil || digest != e.digest {
 		return nil, fmt.Errorf("%s or its labels changed during the run, so the arms would not be comparable: "+
 			"run again with --fresh", e.Path)
 	}
 	return content, nil
 }
 
-func (c *Content) digest() loop.Digest {
+// Labels returns an example's picture as [Read] has found it, but without the content. The caller may change it and the
+// fields of its objects. It is nil unless the format has pictures.
+func (e *Example) Labels() *annotation.Picture {
+	if e.labels == nil {
+		return nil
+	}
+	return withoutContent(e.labels)
+}
+
+func withoutContent(picture *annotation.Picture) *annotation.Picture {
+	labels := *picture
+	labels.Content = nil
+	labels.Objects = slices.Clone(picture.Objects)
+	return &labels
+}
+
+// digests identifies the whole example, and its picture's content.
+func (c *Content) digests() (whole, image loop.Digest) {
 	hash := sha256.New()
-	_ = json.NewEncoder(hash).Encode(c) // its numbers and raw messages were validated when they were read
+	described := Content{Record: c.Record}
+	if c.Picture != nil {
+		image = sha256.Sum256(c.Picture.Content)
+		hash.Write(image[:])
+		described.Picture = withoutContent(c.Picture)
+	}
+	_ = json.NewEncoder(hash).Encode(described) // its numbers and raw messages were validated when they were read
 	for _, member := range c.Members {
+		fmt.Fprintln(hash, member.Ext, len(member.Bytes))
 		hash.Write(member.Bytes)
 	}
-	return loop.Digest(hash.Sum(nil))
+	return loop.Digest(hash.Sum(nil)), image
 }
 
 // reader holds the state of one call of Read.
