@@ -1,11 +1,13 @@
 package runner_test
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"image"
 	"image/jpeg"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"testing"
 
@@ -45,5 +47,42 @@ func TestALabelledTestImageIsRefusedEvenIfItWasCompressedAgain(t *testing.T) {
 
 	if !errors.Is(err, checks.ErrTrainsOnTest) || !strings.Contains(err.Error(), "own/a/copy.jpg is nearly the same as test/a/3.jpg") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestCachedComparisonsFollowTheLabelsAndTheTestImages(t *testing.T) {
+	foldertest.EnterEmptyProject(t)
+	for n := range 10 {
+		writePhotograph(t, fmt.Sprintf("test/a/%d.jpg", n), n, 90)
+	}
+	writePhotograph(t, "own/a/1.jpg", 10, 60)
+	p := new(project.Project)
+	p.Script.Validation = "test"
+	isRefusedInNewProcess := func(labelled ...string) bool {
+		tests := checks.NewTests(p, nil)
+		tests.UseCacheFile("cache")
+		defer tests.SaveCache()
+		err := tests.Images(t.Context(), nil).Refuse(t.Context(), labelled, func(warning string) { t.Error(warning) })
+		return errors.Is(err, checks.ErrTrainsOnTest)
+	}
+
+	if isRefusedInNewProcess("own/a/1.jpg") || isRefusedInNewProcess("own/a/1.jpg") {
+		t.Fatal("another image is refused")
+	}
+	writePhotograph(t, "test/a/10.jpg", 10, 90)
+	if !isRefusedInNewProcess("own/a/1.jpg") || !isRefusedInNewProcess("own/a/1.jpg") {
+		t.Error("the copy of a new test image is accepted")
+	}
+
+	foldertest.Must(t, os.Remove("own/a/1.jpg"))
+	writePhotograph(t, "own/a/1.jpg", 11, 60)
+	if isRefusedInNewProcess("own/a/1.jpg") {
+		t.Error("a replaced file keeps its verdict")
+	}
+
+	withLabel, _ := os.ReadFile("cache")
+	isRefusedInNewProcess()
+	if without, _ := os.ReadFile("cache"); len(without) > len(withLabel)-sha256.Size {
+		t.Error("the cache remembers a photograph that is no longer labelled (C35)")
 	}
 }

@@ -71,7 +71,7 @@ func (c *copies) FetchRecent(ctx context.Context, photographs []*plan.Photograph
 func (c *copies) WithoutTestImages(ctx context.Context, photographs []*plan.Photograph) ([]*plan.Photograph, error) {
 	path := filepath.Join(c.stateDir, "test-images.json")
 	if c.tests == nil {
-		c.tests = checks.NewTestImages(ctx, c.ws.Project, c.ws.Sources.TrainingPaths())
+		c.tests = c.data.Tests.Images(ctx, c.ws.Sources.TrainingPaths())
 		c.used = testResults{Tests: c.ws.EvaluationDigest(), IsTest: map[string]bool{}}
 		err := c.ws.ReadState(path, &c.stored)
 		if err != nil || c.stored.Tests != c.used.Tests { // the results only save time
@@ -79,6 +79,7 @@ func (c *copies) WithoutTestImages(ctx context.Context, photographs []*plan.Phot
 		}
 	}
 
+	hasCompared := false
 	for _, p := range photographs {
 		if _, isUsed := c.used.IsTest[p.Content]; isUsed {
 			continue
@@ -86,6 +87,7 @@ func (c *copies) WithoutTestImages(ctx context.Context, photographs []*plan.Phot
 		isTest, isStored := c.stored.IsTest[p.Content]
 		if !isStored {
 			isTest = c.tests.Has(ctx, p.Path)
+			hasCompared = true
 		}
 		if isTest && !isStored {
 			c.ws.WarnOnce("test photographs", "Some photographs of "+c.ws.Nightly.Photographs+
@@ -95,6 +97,9 @@ func (c *copies) WithoutTestImages(ctx context.Context, photographs []*plan.Phot
 	}
 	if ctx.Err() != nil { // the test images may not all have been read
 		return nil, ctx.Err()
+	}
+	if hasCompared { // a project without labels describes its test images only here
+		c.data.Tests.SaveCache()
 	}
 
 	others := lists.Filter(photographs, func(p *plan.Photograph) bool { return !c.used.IsTest[p.Content] })

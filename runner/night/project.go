@@ -67,7 +67,7 @@ func (p *projectCopy) SetUp(ctx context.Context) error {
 
 func (p *projectCopy) ReadData(ctx context.Context) (_ *plan.FixedSet, err error) {
 	p.ws.BaseCampaign.Space = p.name
-	p.data.Tests.CacheFile = filepath.Join(p.stateDir, "fingerprints.cache")
+	p.data.Tests.UseCacheFile(filepath.Join(p.stateDir, "fingerprints.cache"))
 	if p.data.AwaitsLabels() {
 		p.ws.WarnNow("labels: the folder has no labels yet, so the night trains without them. hone run asks for them.")
 		p.ws.Script.Labels = nil

@@ -14,7 +14,6 @@ import (
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/training/checks"
 	"hone/runner/userdata/baseline"
 )
 
@@ -86,7 +85,7 @@ func (d *Data) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set,
 		d.ws.Notef("Hone's arm has %s. %s", humanize.Count(size, "sample"), remedy)
 	}
 
-	err = checks.RefuseTestImages(ctx, d.ws.Project, d.ws.Sources.TrainingPaths(), set.Paths(), d.ws.WarnNow)
+	err = d.refuseTestImages(ctx, set.Paths())
 	if err != nil {
 		return set, err
 	}

@@ -2,13 +2,11 @@ package userdata
 
 import (
 	"context"
-	"errors"
 
 	"hone/dataio/labelled"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/runner/project"
-	"hone/runner/training/checks"
 	"hone/runner/userdata/erased"
 )
 
@@ -28,7 +26,8 @@ func (d *Data) ReadLabels(ctx context.Context) error {
 
 	set, err := labelled.Read(key.Folder, d.ws.Reading(""))
 	if err == nil {
-		err = checks.RefuseTestImages(ctx, d.ws.Project, d.ws.Sources.TrainingPaths(), set.Paths(), d.ws.WarnNow)
+		d.Tests.NoteContents(set)
+		err = d.refuseTestImages(ctx, set.Paths())
 	}
 	if err == nil {
 		err = d.Tests.CheckRows(ctx, set)
@@ -51,12 +50,16 @@ func (d *Data) ReadLabels(ctx context.Context) error {
 	return nil
 }
 
+// refuseTestImages returns an error if any of some images is a test image.
+func (d *Data) refuseTestImages(ctx context.Context, images []string) error {
+	return d.Tests.Images(ctx, d.ws.Sources.TrainingPaths()).Refuse(ctx, images, d.ws.WarnNow)
+}
+
 // AwaitsLabels reports whether the project asks for labels, and has none yet.
 func (d *Data) AwaitsLabels() bool {
 	key := d.ws.Script.Labels
 	if key == nil || key.Ask == 0 {
 		return false
 	}
-	_, err := labelled.Read(key.Folder, d.ws.Reading("")) // ReadLabels reports other errors
-	return !project.Exists(key.Folder) || errors.Is(err, labelled.ErrNoLabels)
+	return !project.Exists(key.Folder) || labelled.LacksLabels(key.Folder, d.ws.Reading("")) // ReadLabels reports other errors
 }

@@ -9,7 +9,6 @@ import (
 	"hone/loop/evidence"
 	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/training/checks"
 	"hone/runner/userdata/photos"
 )
 
@@ -64,7 +63,7 @@ func (d *Data) objectsOfLike(ctx context.Context) photos.Objects {
 		return found
 	}
 
-	if checks.RefuseTestImages(ctx, d.ws.Project, d.ws.Sources.TrainingPaths(), found.Files(), d.ws.WarnNow) != nil {
+	if d.refuseTestImages(ctx, found.Files()) != nil {
 		d.PhotoSession().NoteUnusedObjects(d.ws.Like, "it has test or validation images; keep each in only one of the two")
 		return photos.Objects{}
 	}

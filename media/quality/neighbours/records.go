@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"image"
+	"io"
 	"math"
 	"slices"
 	"sync"
@@ -56,6 +57,30 @@ func recordOf(plane []float32, side int) *Record {
 	}
 	scaleToUnit(r.coarse)
 	return r
+}
+
+// MarshalBinary encodes the record for a cache.
+func (r *Record) MarshalBinary() ([]byte, error) {
+	encoded, err := binary.Append([]byte{byte(r.side)}, binary.LittleEndian, r.pixels)
+	if err != nil {
+		return nil, err
+	}
+	return binary.Append(encoded, binary.LittleEndian, r.coarse)
+}
+
+// UnmarshalBinary decodes the result of [Record.MarshalBinary].
+func (r *Record) UnmarshalBinary(encoded []byte) error {
+	if len(encoded) == 0 {
+		return io.ErrUnexpectedEOF
+	}
+	r.side = int(encoded[0])
+	r.pixels = make([]int16, r.side*r.side)
+	r.coarse = make([]float32, coarseSide*coarseSide)
+	size, err := binary.Decode(encoded[1:], binary.LittleEndian, r.pixels)
+	if err == nil {
+		_, err = binary.Decode(encoded[1+size:], binary.LittleEndian, r.coarse)
+	}
+	return err
 }
 
 // variants returns the record and its mirror image, each shifted by up to one pixel along both axes.

@@ -59,12 +59,16 @@ func fingerprintOfFile(path string) (_ loop.Digest, ok bool) {
 
 // contentsOf returns the images and sounds among some files. It ends early if ctx does.
 func contentsOf(ctx context.Context, paths []string) contents {
+	return fingerprintAll(ctx, paths, fingerprintOfFile)
+}
+
+func fingerprintAll(ctx context.Context, paths []string, fingerprintOf func(string) (loop.Digest, bool)) contents {
 	found := contents{}
 	for _, path := range paths {
 		if ctx.Err() != nil {
 			break
 		}
-		if digest, ok := fingerprintOfFile(path); ok {
+		if digest, ok := fingerprintOf(path); ok {
 			found[digest] = path
 		}
 	}

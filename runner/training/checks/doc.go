@@ -13,4 +13,8 @@
 // [Tests] compares the data of each training with those under validation and ground_truth, and with the [NamedTests].
 // Afterwards, [Checker] adds the examples that only a model's outcomes name, and the jobs that read their samples from
 // the server. A set with a copy in the training data decides nothing.
+//
+// # Cost
+//
+// [Tests] caches what it has computed of each image by the file's content, so a night decodes only new images.
 package checks

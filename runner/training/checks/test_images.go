@@ -14,8 +14,6 @@ import (
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/media/imagefile"
-	"hone/media/quality/neighbours"
 	"hone/runner/project"
 )
 
@@ -29,17 +27,6 @@ var (
 	trainingTable    = regexp.MustCompile(`(?i)(^|[/._-])train(ing)?([._-][^/]*)?\.(jsonl?|ndjson|[ct]sv|parquet|txt)$`)
 )
 
-const (
-	// An image is a copy of a test image, resized or compressed again, if it is this much nearer to that than the other
-	// test images are. Up to suspectRatio, it may also be another image from a fixed camera.
-	maxCopyRatio = 0.1
-	suspectRatio = 0.45
-	// minTestSide is the size below which different images, such as digits, may be nearly equal. A copy may have half of it.
-	minTestSide = 64
-	// copyPixels limits the pixels of each side that are decoded to find such copies.
-	copyPixels = 500e6
-)
-
 func refusal(overlap string) error {
 	return fmt.Errorf("%w (%s): keep each in only one of the two", ErrTrainsOnTest, overlap)
 }
@@ -49,56 +36,53 @@ func refusal(overlap string) error {
 type TestImages struct {
 	paths    func() []string
 	contents func() contents
-	// records has those images that are large enough for a search for near copies, and names has their paths.
-	records func() (_ *neighbours.Records, names []string)
+	records  func() *testRecords
+	cache    *imageCache
 }
 
-// NewTestImages returns a project's test images, which are read under ctx.
-func NewTestImages(ctx context.Context, p *project.Project, trainingPaths []string) *TestImages {
-	t := &TestImages{}
-	t.paths = sync.OnceValue(func() (tests []string) {
+// Images returns the project's test images, which are read under ctx.
+func (t *Tests) Images(ctx context.Context, trainingPaths []string) *TestImages {
+	p := t.project
+	images := &TestImages{cache: &t.cache}
+	images.paths = sync.OnceValue(func() (tests []string) {
 		for _, source := range append(p.Script.EvaluationData(), lists.Filter(trainingPaths, evaluationFolder.MatchString)...) {
 			tests = append(tests, EvaluationFiles(p, filepath.Clean(source))...)
 		}
 		return lists.SortedKeys(lists.Set(tests))
 	})
-	t.contents = sync.OnceValue(func() contents { return contentsOf(ctx, t.paths()) })
-	t.records = sync.OnceValues(func() (records *neighbours.Records, names []string) {
-		records = new(neighbours.Records)
-		tested := recordsOf(ctx, t.paths(), minTestSide)
-		for _, path := range lists.SortedKeys(tested) {
-			if records.Add(tested[path]) {
-				names = append(names, path)
-			}
-		}
-		return records, names
-	})
-	return t
+	images.contents = sync.OnceValue(func() contents { return t.cache.contentsOf(ctx, images.paths()) })
+	images.records = sync.OnceValue(func() *testRecords { return t.cache.readRecords(ctx, images.paths()) })
+	return images
 }
 
-// Has reports whether an image is a test image, or a copy of one that was resized or compressed again.
+// Has reports whether an image is a test image, or a copy of one that was resized or compressed again. It caches
+// nothing of that image.
 func (t *TestImages) Has(ctx context.Context, image string) bool {
 	if digest, ok := fingerprintOfFile(image); ok && t.contents()[digest] != "" {
 		return true
 	}
-	copies, _ := t.findCopies(ctx, []string{image})
+	copies, _ := new(imageCache).findCopies(ctx, t.records(), []string{image})
 	return len(copies) > 0
 }
 
 // RefuseTestImages returns an error if any of some images is among the project's [TestImages].
 func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, images []string, warn func(string)) error {
+	return NewTests(p, nil /* only CheckData warns */).Images(ctx, trainingPaths).Refuse(ctx, images, warn)
+}
+
+// Refuse returns an error if any of some images is a test image.
+func (t *TestImages) Refuse(ctx context.Context, images []string, warn func(string)) error {
 	defer activity.Begin("Comparing the real examples with the evaluation data")()
 
-	tests := NewTestImages(ctx, p, trainingPaths)
-	isTest := lists.Set(tests.paths())
+	isTest := lists.Set(t.paths())
 	if shared, found := lists.First(images, func(path string) bool { return isTest[path] }); found {
 		return fmt.Errorf("%w, such as %s: name a folder that has only the training split", ErrTrainsOnTest, shared)
 	}
-	if overlap := contentsOf(ctx, images).describeOverlap(tests.contents()); overlap != "" {
+	if overlap := t.cache.contentsOf(ctx, images).describeOverlap(t.contents()); overlap != "" {
 		return refusal(overlap)
 	}
 
-	copies, suspects := tests.findCopies(ctx, images)
+	copies, suspects := t.cache.findCopies(ctx, t.records(), images)
 	if len(copies) > 0 {
 		return refusal(fmt.Sprintf("%d of %d: %s", len(copies), len(images), humanize.List(humanize.Abbreviate(copies, 5))))
 	}
@@ -135,46 +119,6 @@ func EvaluationFiles(p *project.Project, source string) []string {
 		}
 	}
 	return lists.SortedKeys(lists.Set(files))
-}
-
-// findCopies describes the images that are nearly equal to one of the tests.
-func (t *TestImages) findCopies(ctx context.Context, images []string) (copies, suspects []string) {
-	records, names := t.records()
-	if records.Len() == 0 {
-		return nil, nil
-	}
-
-	trained := recordsOf(ctx, images, minTestSide/2)
-	for _, path := range lists.SortedKeys(trained) {
-		pair := path + " is nearly the same as " + names[records.Search(trained[path])[0].Position]
-		if ratio := records.CopyRatio(trained[path]); ratio < maxCopyRatio {
-			copies = append(copies, pair)
-		} else if ratio < suspectRatio {
-			suspects = append(suspects, pair)
-		}
-	}
-	return copies, suspects
-}
-
-func recordsOf(ctx context.Context, paths []string, minSide int) map[string]*neighbours.Record {
-	records := map[string]*neighbours.Record{}
-	pixels := 0
-	for _, path := range lists.Filter(paths, project.IsImageFile) {
-		if pixels > copyPixels || ctx.Err() != nil {
-			break
-		}
-		content, _ := os.ReadFile(path) // an unreadable file is no copy
-		img, err := imagefile.Decode(content, imagefile.MaxPhotographPixels)
-		if err != nil || min(img.Bounds().Dx(), img.Bounds().Dy()) < minSide {
-			continue
-		}
-
-		pixels += img.Bounds().Dx() * img.Bounds().Dy()
-		if record := neighbours.NewRecord(imagefile.Upright(img, content), neighbours.RecordSide(img)); record != nil {
-			records[path] = record
-		}
-	}
-	return records
 }
 
 // AddLabelled makes [Checker.OverlappingSets] fail if a model was tested on any of these images.

@@ -32,10 +32,9 @@ type Tests struct {
 	// sizes has those of the images. A sample of another size is no copy, and is not decoded.
 	sizes map[image.Point]bool
 
-	// fingerprints caches those of the samples' files for later rounds, by the samples' digests.
-	fingerprints sync.Map
-	// CacheFile, if set, keeps the fingerprints of the last CheckData for the next process.
-	CacheFile string
+	cache imageCache
+	// cacheFile is "" unless the next process gets the cache.
+	cacheFile string
 	// copied has, for each campaign whose {data} was checked, the paths of the sets that it had examples of.
 	copied sync.Map
 }
@@ -43,6 +42,24 @@ type Tests struct {
 // NewTests returns a project's evaluation data. warn gets the same problem again in each round and arm.
 func NewTests(p *project.Project, warn func(problem, warning string)) *Tests {
 	return &Tests{project: p, warn: warn, sizes: map[image.Point]bool{}}
+}
+
+// UseCacheFile loads what an earlier process has saved there.
+func (t *Tests) UseCacheFile(path string) {
+	t.cacheFile = path
+	t.cache.load(path)
+}
+
+// SaveCache keeps what this process has needed so far for the next one. CheckData calls it too.
+func (t *Tests) SaveCache() { t.cache.save(t.cacheFile) }
+
+// NoteContents saves the checks from reading the pictures of a set that has just been read.
+func (t *Tests) NoteContents(set *labelled.Set) {
+	for _, example := range set.Examples {
+		if example.HasFileAsPicture {
+			t.cache.noteContent(example.Path, example.ImageDigest)
+		}
+	}
 }
 
 func (t *Tests) load(ctx context.Context) []*testSet {
@@ -56,7 +73,7 @@ func (t *Tests) load(ctx context.Context) []*testSet {
 
 func (t *Tests) readSet(ctx context.Context, path string) *testSet {
 	files := EvaluationFiles(t.project, filepath.Clean(path))
-	set := &testSet{path: path, media: contentsOf(ctx, files)}
+	set := &testSet{path: path, media: t.cache.contentsOf(ctx, files)}
 	for _, file := range set.media {
 		t.sizes[sizeOf(file)] = true
 	}
@@ -87,6 +104,7 @@ func sizeOf(path string) image.Point {
 // CheckData compares a campaign's {data} with the evaluation data. A copy among the real examples is an error. One among
 // the samples causes a warning, and [Checker.OverlappingSets] and [Tests.CopiedSets] then report its set.
 func (t *Tests) CheckData(ctx context.Context, campaign string, examples iter.Seq[export.Example]) error {
+	defer t.SaveCache()
 	if len(t.load(ctx))+len(t.named) == 0 {
 		return nil
 	}
@@ -101,7 +119,6 @@ func (t *Tests) CheckData(ctx context.Context, campaign string, examples iter.Se
 		}
 	}
 
-	t.loadFingerprints()
 	digests := make([]loop.Digest, len(media))
 	lists.ParallelFor(runtime.GOMAXPROCS(0))(len(media), func(i int) {
 		if ctx.Err() == nil && len(t.sizes) > 0 {
@@ -114,7 +131,6 @@ func (t *Tests) CheckData(ctx context.Context, campaign string, examples iter.Se
 	for i, digest := range digests {
 		byIsReal[media[i].IsReal][digest] = media[i].Key
 	}
-	t.saveFingerprints(media, digests)
 
 	t.copied.Store(campaign, t.copiedSets(byIsReal[false]))
 	return t.refuseCopies(byIsReal[true])
@@ -126,15 +142,23 @@ func (t *Tests) hasRows() bool {
 
 // fingerprintOf returns that of an example's main file, or zero if it cannot be a copy.
 func (t *Tests) fingerprintOf(example *export.Example) (digest loop.Digest) {
-	if cached, isCached := t.fingerprints.Load(example.Digest); isCached && !example.IsReal {
-		digest, _ = cached.(loop.Digest)
+	path := example.Files[0]
+	size := example.Size
+	if size == (image.Point{}) {
+		size = sizeOf(path)
+	}
+	if !t.sizes[size] && !t.sizes[image.Pt(size.Y, size.X)] { // an EXIF orientation may swap the sides
 		return digest
 	}
-	if t.sizes[sizeOf(example.Files[0])] {
-		digest, _ = fingerprintOfFile(example.Files[0])
+
+	content := example.SHA256
+	if content == (loop.Digest{}) {
+		content, _ = t.cache.contentOf(path) // a missing file has no fingerprint
 	}
-	t.fingerprints.Store(example.Digest, digest)
-	return digest
+	if size.X*size.Y > maxDecodedPixels {
+		return content
+	}
+	return t.cache.fingerprint(path, content)
 }
 
 func (c contents) addTextsOf(example *export.Example) {
