@@ -29,63 +29,16 @@ func writeFiles(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// readPredictions returns the photographs a, b and c in the order of their doubt, each with its class. It omits those without
-// a margin.
-func readPredictions(t *testing.T, reader files.Predictions, name, table string, urgent ...string) string {
-	t.Helper()
-	dir := t.TempDir()
-	writeFiles(t, dir, map[string]string{name: table})
-	photographs := plan.Log{{Path: "a.png"}, {Path: "b.png"}, {Path: "c.png"}}
-	predictions, err := reader.Read(filepath.Join(dir, name), photographs)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	ranked := plan.ByDoubt(photographs, func(p *plan.Photograph) plan.Prediction { return predictions[p] }, urgent)
-	return strings.Join(lists.Map(photographs[:ranked], func(p *plan.Photograph) string {
-		return p.Path[:1] + "=" + predictions[p].Class
-	}), " ")
-}
-
-func TestATableGivesEachPhotographAClassAndAMargin(t *testing.T) {
-	animals := files.Predictions{Classes: []string{"cat", "dog", "fox"}}
-	for name, c := range map[string]struct {
-		reader      files.Predictions
-		table, want string
-	}{
-		"classes.csv":    {animals, "file,cat,dog,fox\n/x/a.png,.5,.1,.4\n/x/b.png,.1,.9,0\n/x/c.png,.25,.3,.45\n", "a=cat c=fox b=dog"},
-		"prefixes.csv":   {animals, "id,prediction,p_0,p_1\na,0,.9,.1\nb,1,.45,.55\nc,1,.3,.7\n", "b=dog c=dog a=cat"},
-		"confidence.csv": {animals, "image,prediction,Confidence\nC:\\x\\a.png,Cat,0.7\nc.png,bird,0.6\n", "c= a=cat"},
-		"list.jsonl":     {animals, `{"file":"a.png","probs":[0.9,0.1]}` + "\n" + `{"file":"b.png","probs":[0.4,0.6]}`, "b=dog a=cat"},
-		"stated.jsonl":   {animals, `{"file":"a.png","prediction":"fox","probs":[0.9,0.1]}`, "a=fox"},
-		"none.csv":       {animals, "file,prediction\na.png,cat\n", ""},
-		"renamed.csv": {
-			files.Predictions{Classes: animals.Classes, Rename: map[string]string{"y_hat": "prediction"}},
-			"file,y_hat,margin\na,dog,.2\n", "a=dog",
-		},
-		"digits.csv": {files.Predictions{Classes: []string{"1", "10", "2"}}, "file,prediction,margin\na,2,.2\n", "a=2"},
-		"numbered.csv": {
-			files.Predictions{Classes: []string{"1", "10", "2"}, Numbering: map[int]string{0: "1", 1: "2", 2: "10"}},
-			"file,prediction,margin\na,2,.2\n", "a=10",
-		},
-		"coco.json": {
-			files.Predictions{IsDetector: true},
-			`[{"image_id":"a","bbox":[1,1,1,1],"score":0.01},{"image_id":"b","bbox":[0,5,1,9],"score":0.99},` +
-				`{"image_id":"b","bbox":[0,5,1,9],"score":0.45}]`, "b= a=",
-		},
-	} {
-		if got := readPredictions(t, c.reader, name, c.table); got != c.want {
-			t.Errorf("%s: %q, want %q", name, got, c.want)
-		}
-	}
-}
-
 func TestPhotographsOfALostClassComeFirst(t *testing.T) {
-	reader := files.Predictions{Classes: []string{"cat", "dog"}}
+	photographs := plan.Log{
+		{Path: "a", Production: plan.Prediction{Class: "cat", Margin: new(0.1)}},
+		{Path: "b", Production: plan.Prediction{Class: "dog", Margin: new(0.9)}},
+		{Path: "c", Production: plan.Prediction{Class: "dog", Margin: new(0.5)}},
+	}
 
-	got := readPredictions(t, reader, "names.csv", "file,prediction,margin\na,cat,.1\nb,dog,.9\nc,dog,.5\n", "dog")
+	plan.ByDoubt(photographs, func(p *plan.Photograph) plan.Prediction { return p.Production }, []string{"dog"})
 
-	if got != "c=dog b=dog a=cat" {
+	if got := strings.Join(lists.Map(photographs, func(p *plan.Photograph) string { return p.Path }), ""); got != "cba" {
 		t.Errorf("got %q, want the dogs by their margins, and then the cat", got)
 	}
 }

@@ -100,8 +100,6 @@ type Results struct {
 	Distinct, Unseen int64
 	// Origin is equal for two files' results if they summarise the same examples. It is empty if the rows name these.
 	Origin string
-	// Numbering has the classes for which the file's numbers stand. It is nil if the file has the classes' names.
-	Numbering map[int]string
 }
 
 // reading is the state of a call of Read.
@@ -137,7 +135,6 @@ func Read(ctx context.Context, path string, options Options) (*Results, error) {
 	defer os.Remove(r.ranksFile())
 
 	err := r.read(ctx)
-	r.results.Numbering = r.reader.Classes.Used
 	if r.ranksNote != "" {
 		r.results.Notef("%s", r.ranksNote)
 	}

@@ -15,6 +15,7 @@ import (
 	"hone/dataio/summary"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop/statistics"
 )
 
 // Classifier reads the table of one model.
@@ -62,8 +63,9 @@ type Prediction struct {
 
 // Table has the predictions of a model.
 type Table struct {
-	ByImage   map[string]Prediction
-	HasScores bool
+	ByImage map[string]Prediction
+	// LacksScores is set if no image has a margin.
+	LacksScores bool
 	// Unclear says why no prediction has a class, and what to add. It is nil if the classes were read.
 	Unclear  error
 	Findings Findings
@@ -119,7 +121,7 @@ func (c *Classifier) Read(ctx context.Context, path string) (*Table, error) {
 		return nil, ErrNoRanks
 	}
 
-	table := &Table{ByImage: map[string]Prediction{}}
+	table := &Table{ByImage: map[string]Prediction{}, LacksScores: true}
 	answers := map[string]spelling{}
 	for image, r := range t.rankings {
 		answers[image] = t.answerOf(r)
@@ -129,9 +131,9 @@ func (c *Classifier) Read(ctx context.Context, path string) (*Table, error) {
 	classes := t.classify(table, answers, rows.columns)
 	for image, r := range t.rankings {
 		prediction := Prediction{Class: classes[image], further: r.further}
-		if margin, found := margins[image]; found && !math.IsNaN(margin) && !math.IsInf(margin, 0) {
+		if margin, found := margins[image]; found && statistics.Finite(margin) {
 			prediction.Margin = &margin
-			table.HasScores = true
+			table.LacksScores = false
 		}
 		table.ByImage[image] = prediction
 	}

@@ -337,10 +337,10 @@ func TestADetectorsImageCountsByItsScoreNearestToOneHalf(t *testing.T) {
 		{"image_id": 0, "category_id": 1, "bbox": [0, 5, 1, 9], "score": 0.25}]`})
 	source := Source{Find: ByName([]string{"a.png", "0.png", "1.png"})}
 
-	margins, err := source.DetectorMargins(t.Context(), filepath.Join(dir, "x.json"))
+	table, err := source.ReadDetector(t.Context(), filepath.Join(dir, "x.json"))
 
-	if got := fmt.Sprint(margins); err != nil || got != "map[0.png:0.5 a.png:1]" {
-		t.Errorf("got %s, %v", got, err)
+	if got := describe(table, err); got != "0=/0.5 a=/1" {
+		t.Error(got)
 	}
 }
 

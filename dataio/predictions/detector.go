@@ -4,19 +4,20 @@ import (
 	"context"
 	"errors"
 	"math"
-	"os"
 
 	"hone/dataio/records"
 	"hone/dataio/summary"
+	"hone/loop/statistics"
 )
 
-// DetectorMargins returns a margin for each image of a detector's table. It is low if an object has a score near one half.
-func (s Source) DetectorMargins(ctx context.Context, path string) (map[string]float64, error) {
-	if _, err := os.Stat(path); err == nil && !records.IsTable(path) { // a classifier's text files look like a detector's
+// ReadDetector reads a table with a row for each object. An image's margin is low if an object has a score near one half.
+// The images have no classes.
+func (s Source) ReadDetector(ctx context.Context, path string) (*Table, error) {
+	if !records.IsTable(path) { // the scanner takes a folder's text files for a classifier's
 		return nil, errors.New("it is no table: write one, such as COCO's results")
 	}
 
-	margins := map[string]float64{}
+	table := &Table{ByImage: map[string]Prediction{}}
 	err := newScanner(s, new(summary.Classes), func(r row) error {
 		var scores []value
 		if r.layout.margin >= 0 {
@@ -27,12 +28,17 @@ func (s Source) DetectorMargins(ctx context.Context, path string) (map[string]fl
 
 		for _, score := range scores {
 			margin := math.Abs(2*score.number() - 1)
-			earlier, isRepeated := margins[r.image]
-			if margin < math.Inf(1) && (!isRepeated || margin < earlier) {
-				margins[r.image] = margin
+			earlier := table.ByImage[r.image].Margin
+			if statistics.Finite(margin) && (earlier == nil || margin < *earlier) {
+				table.ByImage[r.image] = Prediction{Margin: new(margin)}
 			}
 		}
 		return nil
 	}).scan(ctx, path)
-	return margins, err
+
+	if errors.Is(err, errNoRows) { // it has found no object
+		return table, nil
+	}
+	table.LacksScores = len(table.ByImage) == 0
+	return table, err
 }

@@ -7,7 +7,7 @@
 //	  - layout.go: what the columns mean
 //	  - classifier.go, ranking.go: [Classifier], which keeps a few numbers for each image
 //	  - numbering.go: the classes for which numbers stand
-//	  - detector.go: [Source.DetectorMargins]
+//	  - detector.go: [Source.ReadDetector]
 //
 // # Failures
 //

@@ -29,6 +29,7 @@ const (
 )
 
 var (
+	errNoRows   = errors.New("it has no rows with columns: write a row for each image, with the columns file and prediction")
 	errTooLarge = errors.New("it has over 1 GiB: write only each image's best classes or objects")
 	errTooLong  = errors.New("one JSON value, or its first 200 lines, have over 32 MiB: " +
 		"write only each image's best classes or objects, as CSV or JSON lines")
@@ -119,7 +120,7 @@ func (s *scanner) scan(ctx context.Context, name string) error {
 	case err != nil || s.rows > 0:
 		return err
 	case s.columns == nil:
-		return errors.New("it has no rows with columns: write a row for each image, with the columns file and prediction")
+		return errNoRows
 	}
 	return fmt.Errorf("no row names one of the images: add the column file. Its columns are %s", shown(s.columns))
 }

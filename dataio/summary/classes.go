@@ -23,8 +23,6 @@ type Classes struct {
 	// IsStated is set if the user or the file's format states the first numbering. It then needs no confirmation, and
 	// also applies to classes that have numbers as their names.
 	IsStated bool
-	// Used is the numbering by which ResolveClasses has last read numbers, or nil if it has taken them for names.
-	Used map[int]string
 
 	names map[string]bool
 	// byKey has the names with each spelling, ignoring case and separators.
@@ -174,14 +172,13 @@ func (v *Votes) Prefer(a, b map[string]string) bool {
 
 // meaning maps a file's class numbers to classes. The source is empty if the numbers are the classes' names.
 type meaning struct {
-	source    string
-	numbering map[int]string
-	classes   map[string]string
+	source  string
+	classes map[string]string
 }
 
 // meaningOf applies a numbering, and reports whether it has all the numbers. A negative one stands for no class.
 func (c *Classes) meaningOf(numbers []string, numbering Numbering) (_ meaning, ok bool) {
-	m := meaning{source: numbering.Source, numbering: numbering.Classes, classes: map[string]string{}}
+	m := meaning{source: numbering.Source, classes: map[string]string{}}
 	for _, number := range numbers {
 		index, _ := ClassNumber(number)
 		class, ok := numbering.Classes[index]
@@ -236,7 +233,6 @@ func (r *Reader) ResolveClasses(names []string, votes Votes, remarks *Remarks) m
 			best = other
 		}
 	}
-	c.Used = best.numbering
 	r.explainMeaning(best, candidates, votes, remarks)
 	return best.classes
 }

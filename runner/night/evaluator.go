@@ -3,18 +3,15 @@ package night
 import (
 	"context"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 
 	"hone/api"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
-	"hone/internal/lists"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
-	"hone/runner/training/trainer"
 	"hone/runner/workspace"
 	"hone/verdicts"
 )
@@ -25,6 +22,14 @@ type evaluator struct {
 	fixed *fixedSet
 }
 
+func absolute(path string) string {
+	path, _ = filepath.Abs(path) // the working directory is the project's
+	return path
+}
+
+// predictionsDir returns {results} for the command predict.
+func (s *session) predictionsDir() string { return absolute(filepath.Join(s.stateDir, "predictions")) }
+
 // predict applies a night's model to a folder of images, and returns the path of the predictions. It uses the copy that
 // production would get, beside which the training's other files are missing.
 func predict(ctx context.Context, s *session, night *api.Night, images string) (predictions string, err error) {
@@ -32,15 +37,9 @@ func predict(ctx context.Context, s *session, night *api.Night, images string) (
 		return "", err
 	}
 	model := s.results.Promoted(night)
-	absolute := func(path string) string {
-		path, _ = filepath.Abs(path) // the working directory is the project's
-		return path
-	}
-
-	results := absolute(filepath.Join(s.stateDir, "predictions"))
 	stamps := s.ws.Sources.BeforeJob()
 	defer s.ws.Sources.AfterJob(stamps)
-	return s.ws.Trainer.RunPredict(ctx, absolute(model), absolute(images), results)
+	return s.ws.Trainer.RunPredict(ctx, absolute(model), absolute(images), s.predictionsDir())
 }
 
 func (e *evaluator) Edition(ctx context.Context, number int) string {
@@ -55,17 +54,25 @@ func (e *evaluator) OnFixedSet(ctx context.Context, model steps.Model, edition i
 	if err != nil {
 		return 0, err
 	}
-	on.Has = images.Has
 	on.Original = images.Original
+	on.Classes = model.Classes
 
-	examples, err = e.evaluate(ctx, model, images.Path, *on)
+	path, err := predict(ctx, e.session, model.Night, images.Path)
 	if err != nil && ctx.Err() == nil && model.Night.Day == e.day {
 		err = fmt.Errorf("%w\nThe command predict got only %s. If the model needs further files, name their folder "+
 			"under nightly: model. To train again, delete %s", err, e.ws.Nightly.Model, e.ws.Path(e.results.OfNight(e.day)))
 	}
-	return examples, err
+	if err == nil && e.isClassifier() && len(images.Classes) > 0 {
+		on.HasClassNames = true
+		path, err = e.writeClasses(ctx, model, path, images.Classes)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return e.ws.Trainer.PostPredictions(ctx, model.Night.Model.Name, path, on)
 }
 
+// Predict fails on an unusable table only in a check. A night can do without the table, and its labels are then random.
 func (e *evaluator) Predict(
 	ctx context.Context, model steps.Model, photographs plan.Log,
 ) (map[*plan.Photograph]plan.Prediction, error) {
@@ -74,74 +81,44 @@ func (e *evaluator) Predict(
 	if err := files.Link(dir, photographs); err != nil {
 		return nil, err
 	}
-	table, err := predict(ctx, e.session, model.Night, dir)
-	if err != nil {
-		return nil, err
-	}
-	classes, err := e.results.Classes(model.Night.Day)
+	path, err := predict(ctx, e.session, model.Night, dir)
 	if err != nil {
 		return nil, err
 	}
 
-	reader := files.Predictions{Numbering: classes.Predicted, Rename: e.ws.Script.Rename, IsDetector: e.isDetector()}
-	reader.Classes = lists.SortedValues(model.Classes)
-	if reader.Numbering == nil && len(e.ws.Script.Classes) > 0 {
-		reader.Numbering = maps.Collect(slices.All(e.ws.Script.Classes))
-	}
-	predictions, err := reader.Read(table, photographs)
-	if err != nil {
-		e.ws.WarnOnce("unread predictions", fmt.Sprintf("predict: the labels are random, and measure no model, because %v.", err))
-		return nil, nil
-	}
-	e.nameModel(model, photographs, predictions)
-	return predictions, nil
-}
-
-// nameModel makes a classifier's predictions count, including those that its table lacks. If the table has no class at all,
-// Hone has misread it, so none counts.
-func (e *evaluator) nameModel(model steps.Model, photographs plan.Log, predictions map[*plan.Photograph]plan.Prediction) {
-	all := slices.Collect(maps.Values(predictions))
-	if len(all) > 0 && !slices.ContainsFunc(all, func(p plan.Prediction) bool { return p.Margin != nil }) {
-		e.ws.WarnOnce("no scores", "predict: Hone asks for random photographs, because the predictions have no scores. "+
-			"Add a column for each class's probability, or the column margin or confidence.")
-	}
-	if e.ws.Script.Format != "imagefolder" {
-		return
-	}
-	if !slices.ContainsFunc(all, func(p plan.Prediction) bool { return p.Class != "" }) {
-		e.ws.WarnOnce("no classes", "predict: the answers measure no model, because the predictions name no class. "+
-			"Add the column prediction.")
-		return
-	}
+	nameOf := func(p *plan.Photograph) string { return filepath.Base(p.Path) }
+	images := map[string]string{}
 	for _, p := range photographs {
-		prediction := predictions[p]
-		prediction.Model = model.Night.Model.Name
-		predictions[p] = prediction
+		images[nameOf(p)] = ""
 	}
-}
-
-// evaluate applies a model to a folder of images, and posts its results. It also accepts a classifier's table that has
-// only a score for each class.
-func (e *evaluator) evaluate(ctx context.Context, model steps.Model, images string, on trainer.Labelled) (int64, error) {
-	table, err := predict(ctx, e.session, model.Night, images)
-	if err != nil {
-		return 0, err
+	table, err := e.readTable(ctx, model, path, images)
+	hasClasses := err == nil && table.Unclear == nil && e.isClassifier()
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case e.isCheck && e.isClassifier() && !hasClasses:
+		return nil, e.tableError(path, table, err)
+	case err != nil:
+		e.ws.WarnOnce("unread predictions", fmt.Sprintf("%v. So the labels are random, and measure no model.",
+			e.tableError(path, table, err)))
+		return nil, nil
+	case e.isClassifier() && !hasClasses:
+		e.ws.WarnOnce("no classes", fmt.Sprintf("%v. Until then, the answers measure no model.", e.tableError(path, table, nil)))
+	case e.isClassifier() && len(table.ByImage) < len(images):
+		e.ws.WarnOnce("omitted photographs", fmt.Sprintf("predict: its table lacks %d of %s. Each counts as a failure.",
+			len(images)-len(table.ByImage), humanize.Count(len(images), "photograph")))
 	}
 
-	name := model.Night.Model.Name
-	on.Classes = model.Classes
-	results, err := e.ws.Trainer.PostPredictions(ctx, name, table, &on)
-	if err != nil && e.ws.Script.Format == "imagefolder" {
-		topClasses, _ := files.WriteTopClasses(table, on.Has, offeredClasses(e.ws.Project, model)) // the first error says more
-		if topClasses != "" {
-			results, err = e.ws.Trainer.PostPredictions(ctx, name, topClasses, &on)
+	byPhotograph := map[*plan.Photograph]plan.Prediction{}
+	for _, p := range photographs {
+		found := table.ByImage[nameOf(p)]
+		prediction := plan.Prediction{Class: found.Class, Margin: found.Margin}
+		if hasClasses {
+			prediction.Model = model.Night.Model.Name
 		}
+		byPhotograph[p] = prediction
 	}
-	if err != nil {
-		return 0, err
-	}
-	classes := files.Classes{Trained: model.Classes, Predicted: results.Numbering}
-	return results.Distinct, e.results.SaveClasses(model.Night.Day, classes)
+	return byPhotograph, nil
 }
 
 func (e *evaluator) IsTrainedOn(ctx context.Context, night *api.Night, evalSet string) (bool, error) {

@@ -17,7 +17,7 @@ type production struct {
 }
 
 func (p *production) SaveClasses(model steps.Model) error {
-	return p.results.SaveClasses(model.Night.Day, files.Classes{Trained: model.Classes})
+	return p.results.SaveClasses(model.Night.Day, files.Classes{Trained: model.Classes, Stated: p.ws.Script.Classes})
 }
 
 // Model reads the model's file of classes. A model that 0.7 has trained has no such file. It gets the classes of that

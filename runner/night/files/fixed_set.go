@@ -19,6 +19,8 @@ import (
 type TestImages struct {
 	// Path is {images}. It is a file if the set is one table.
 	Path string
+	// Classes has the true class of each file there, or "".
+	Classes map[string]string
 	// originals has the path of each example, by its name there with and without the extension.
 	originals map[string]string
 }
@@ -41,7 +43,7 @@ func LinkTests(set *realdata.Set, source, dir string) (*TestImages, error) {
 		return &TestImages{Path: source}, nil
 	}
 
-	images := &TestImages{Path: dir, originals: map[string]string{}}
+	images := &TestImages{Path: dir, Classes: map[string]string{}, originals: map[string]string{}}
 	stems := lists.Set(lists.Map(examples, func(e realdata.Example) string { return folder.Stem(e.Image) }))
 	for _, example := range examples {
 		name := path.Base(example.Image)
@@ -55,6 +57,7 @@ func LinkTests(set *realdata.Set, source, dir string) (*TestImages, error) {
 		if err := linkExample(set, example, filepath.Join(dir, name)); err != nil {
 			return nil, fmt.Errorf("link the fixed set: %w", err)
 		}
+		images.Classes[name] = example.Class
 		images.originals[name] = set.Path(example.Image)
 		images.originals[strings.TrimSuffix(name, path.Ext(name))] = set.Path(example.Image)
 	}
@@ -81,6 +84,3 @@ func (t *TestImages) Original(name string) string {
 	}
 	return name
 }
-
-// Has reports whether a table's value names one of the examples.
-func (t *TestImages) Has(name string) bool { return t.Original(name) != name }

@@ -198,9 +198,3 @@ func Link(dir string, photographs []*plan.Photograph) error {
 	}
 	return nil
 }
-
-// StemOf returns a file's name without its folder and its extension.
-func StemOf(path string) string {
-	stem, _, _ := strings.Cut(filepath.Base(strings.ReplaceAll(path, `\`, "/")), ".")
-	return stem
-}

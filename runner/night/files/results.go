@@ -2,7 +2,6 @@ package files
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"hone/api"
 	"hone/internal/filetree"
 	"hone/internal/lists"
-	"hone/runner/project"
 	"hone/verdicts/promotion"
 )
 
@@ -45,31 +43,6 @@ func (r Results) copyDir(day string) string { return filepath.Join(r.Dir, promot
 // Promoted returns the path of the copy of a night's model.
 func (r Results) Promoted(n *api.Night) string {
 	return filepath.Join(r.copyDir(n.Day), filepath.Base(n.Model.Path))
-}
-
-func (r Results) classesFile(day string) string { return filepath.Join(r.Dir, classesDir, day+".json") }
-
-// Classes are those of a night's model.
-type Classes struct {
-	// Trained has them by their numbers in {data}.
-	Trained map[int]string
-	// Predicted has them by the numbers that predict writes, as the fixed set's labels have shown. It is nil if predict
-	// writes their names, or if the model has not been tested.
-	Predicted map[int]string `json:",omitempty"`
-}
-
-// SaveClasses keeps the classes of a night's model.
-func (r Results) SaveClasses(day string, classes Classes) error {
-	if err := os.MkdirAll(filepath.Join(r.Dir, classesDir), 0o755); err != nil {
-		return err
-	}
-	return project.WriteState(r.classesFile(day), classes)
-}
-
-// Classes returns the classes of a night's model, which are zero if they were not saved.
-func (r Results) Classes(day string) (classes Classes, err error) {
-	err = new(project.Project).ReadState(r.classesFile(day), &classes)
-	return classes, err
 }
 
 // nightFile matches the names of a night's folders, its log and its classes.

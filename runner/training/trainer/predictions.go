@@ -22,9 +22,9 @@ type Labelled struct {
 	IsImported bool
 	// Classes has the classes by the numbers that the models use.
 	Classes map[int]string
-	// Has reports whether a name in a table of results is that of one of the examples.
-	Has func(example string) bool
-	// Original, if set, returns the file of the ground truth that such a name stands for.
+	// HasClassNames is set if Hone has written the table: with its own headings, and with the classes' names.
+	HasClassNames bool
+	// Original, if set, returns the file of the ground truth that a name in the table stands for.
 	Original func(example string) string
 }
 
@@ -39,8 +39,8 @@ func (t *Runner) ProjectSet(ctx context.Context, set string, version int) *Label
 	}
 }
 
-// PostPredictions posts the result of [Runner.RunPredict] as a model's outcomes. It returns what it has read.
-func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *Labelled) (*evalfile.Results, error) {
+// PostPredictions posts the result of [Runner.RunPredict] as a model's outcomes. It returns their number.
+func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *Labelled) (examples int64, _ error) {
 	outputs := scriptResults{Runner: t, modelLine: "predictions"}
 	outputs.dataFolder = &export.Folder{Format: t.Script.Format, Classes: on.Classes, ClassFactor: t.ClassFactor()}
 	options := outputs.readOptions()
@@ -49,11 +49,15 @@ func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *La
 	options.EvalSet = on.Split
 	options.IsImported = on.IsImported
 	options.Training.Original = on.Original
+	if on.HasClassNames {
+		options.HasClassNames = true
+		options.Table.Rename = nil
+	}
 
 	defer os.Remove(options.Output)
 	results, err := evalfile.Read(ctx, path, options)
 	if err != nil {
-		return nil, t.KeyErrorf("predict: %w", err)
+		return 0, t.KeyErrorf("predict: %w", err)
 	}
 	defer results.NDJSON.Close()
 	t.explainReading(humanize.Unversioned(on.EvalSet), "the output of predict", results)
@@ -63,7 +67,7 @@ func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *La
 		post.Task = task.Name
 	}
 	if _, err := t.Client.PostOutcomes(ctx, post, results.NDJSON); err != nil {
-		return nil, t.KeyErrorf("predict: the results of %s: %w", model, err)
+		return 0, t.KeyErrorf("predict: the results of %s: %w", model, err)
 	}
-	return results, nil
+	return results.Distinct, nil
 }

@@ -1,0 +1,60 @@
+package files
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/dataio/predictions"
+	"hone/internal/filetree"
+	"hone/runner/project"
+)
+
+// Classes are those of a night's model. A later model may have other classes, so a number means another class for it.
+type Classes struct {
+	// Trained has them by their numbers in {data}. Stated is the key classes at the time of the training.
+	Trained map[int]string
+	Stated  []string `json:",omitempty"`
+	// Findings are what the model's tables have shown. Predict is the digest of the command that wrote those.
+	Findings predictions.Findings `json:",omitzero"`
+	Predict  string               `json:",omitempty"`
+}
+
+func (r Results) classesFile(day string) string { return filepath.Join(r.Dir, classesDir, day+".json") }
+
+// SaveClasses keeps the classes of a night's model.
+func (r Results) SaveClasses(day string, classes Classes) error {
+	if err := os.MkdirAll(filepath.Join(r.Dir, classesDir), 0o755); err != nil {
+		return err
+	}
+	return project.WriteState(r.classesFile(day), classes)
+}
+
+// Classes returns the classes of a night's model, which are zero if they were not saved.
+func (r Results) Classes(day string) (classes Classes, err error) {
+	err = new(project.Project).ReadState(r.classesFile(day), &classes)
+	return classes, err
+}
+
+// Findings returns what is known of the tables that the command with the digest predict writes for a model. Until it has
+// written one, those of the newest other model say how it numbers any model's classes.
+func (r Results) Findings(model Classes, predict string) predictions.Findings {
+	if model.Predict == predict {
+		return model.Findings
+	}
+
+	var findings predictions.Findings
+	for _, entry := range slices.Backward(filetree.Entries(filepath.Join(r.Dir, classesDir))) {
+		other, _ := r.Classes(strings.TrimSuffix(entry.Name(), ".json")) // a damaged file shows nothing
+		if other.Predict == predict {
+			findings = other.Findings
+			break
+		}
+	}
+	findings.Numbering = model.Findings.Numbering
+	if findings.Numbering != nil { // its trainer may have used another order
+		findings.Order = ""
+	}
+	return findings
+}
