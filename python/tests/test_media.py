@@ -3,13 +3,16 @@
 import io
 import json
 import os
+import struct
 import subprocess
 import sys
 import urllib.request
 from pathlib import Path
 
 import h5py
+import nibabel
 import numpy as np
+import pydicom
 import pytest
 from PIL import Image
 
@@ -229,6 +232,43 @@ def test_a_missing_library_pauses_the_campaign_with_the_command_that_installs_it
 def check(kind, content):
     reading, _ = _media.respond(_media.Request(kind, len(content), check=True), content)
     return reading.problem or reading.unsupported or [(f.part, f.text) for f in reading.findings]
+
+
+def test_a_jpeg_of_twelve_bits_needs_a_further_package():
+    content = (Path(pydicom.__file__).parent / "data/test_files/JPGExtended.dcm").read_bytes()
+    reading, _ = _media.respond(_media.Request("dicom", len(content), check=True), content)
+    assert (reading.damaged, reading.missing) == (False, "pylibjpeg[all]")
+
+
+def test_a_whole_clip_is_not_damaged_by_its_wrapping():
+    whole = media_files.clip(0)
+    assert check("clip", whole + b"Recorded by camera 7, with firmware 2.1") == []
+    assert check("clip", media_files.clip(0, container="h264")) == []
+    assert check("clip", whole[:-20]).startswith("is cut short")
+
+
+@pytest.mark.parametrize("codec", ["libx264", "mpeg4"])
+def test_a_clip_is_shown_upright(codec):
+    def matrix(*values):
+        return struct.pack(">9i", *(value << 16 for value in values), 1 << 30)
+
+    def shown(content):
+        _, preview = _media.respond(_media.Request("clip", len(content), preview=True, frame=1), content)
+        return np.asarray(Image.open(io.BytesIO(preview)), int)
+
+    plain = media_files.clip(0, codec=codec)
+    before, _, after = plain.rpartition(matrix(1, 0, 0, 0, 1, 0, 0, 0))  # that of the track
+    turned = before + matrix(0, 1, 0, -1, 0, 0, 0, 0) + after  # to the right
+    _, converted = _media.respond(_media.Request("clip", len(turned), play=True), turned)
+
+    for content in turned, converted or turned:
+        assert np.abs(shown(content) - np.rot90(shown(plain), -1)).mean() < 10
+
+
+def test_a_cifti_matrix_is_no_blank_volume():
+    image = nibabel.Nifti2Image(np.arange(100, dtype="float32").reshape(1, 1, 1, 1, 10, 10), np.eye(4))
+    image.header["intent_code"] = 3001
+    assert check("volume", image.to_bytes()) == []
 
 
 def test_each_array_of_a_file_is_checked():

@@ -44,7 +44,11 @@ CT_OFFSET = 1024
 CT_WINDOW, CT_LEVEL = 400, 40
 
 # FFmpeg also has formats that name other files or URLs, such as playlists.
-CONTAINERS = {"format_whitelist": "mov,matroska,avi,mpeg,mpegts,gif,exr_pipe", "protocol_whitelist": "none"}
+CONTAINERS = {"format_whitelist": "mov,matroska,avi,mpeg,mpegts,gif,exr_pipe,h264,hevc", "protocol_whitelist": "none"}
+# The boxes in which an MP4 file has its clip. Some programs append other data, which may look like a further box.
+MP4_BOXES = (b"ftyp", b"moov", b"mdat", b"moof", b"mfra", b"sidx", b"styp", b"free", b"skip", b"wide", b"uuid", b"meta")
+# NIfTI's intent codes for CIFTI, whose data are a matrix and no volume.
+CIFTI_INTENTS = range(3000, 3100)
 PLAYABLE = {("mov", "h264"), ("matroska", "vp8"), ("matroska", "vp9")}
 PACKAGES = {"PIL": "pillow"}
 
@@ -145,7 +149,7 @@ class Reader:
             self._report_blank("", "frame", frames.blank())
         if self.request.preview:
             is_deep = picture.format.components[0].bits > 8
-            self.output = png(picture.to_ndarray(format="rgb48le" if is_deep else "rgb24"))
+            self.output = png(upright(picture, "rgb48le" if is_deep else "rgb24"))
 
     def _decode(self, packets: list[Any]) -> Iterator[Any]:
         for packet in packets:
@@ -169,7 +173,11 @@ class Reader:
         if "TransferSyntaxUID" not in data.file_meta:  # old files lack the header, and have the default syntax
             data.file_meta.TransferSyntaxUID = pydicom.uid.ImplicitVRLittleEndian
         syntax = data.file_meta.TransferSyntaxUID
-        if not pydicom.pixels.get_decoder(syntax).is_available:  # type: ignore[attr-defined]
+        decoder = pydicom.pixels.get_decoder(syntax)  # type: ignore[attr-defined]
+        # Of more than 8 bits, Pillow decodes only grey JPEG 2000.
+        is_deep = int(data.get("BitsStored") or 8) > 8
+        is_grey_2000 = syntax in pydicom.uid.JPEG2000TransferSyntaxes and data.get("SamplesPerPixel") == 1
+        if not decoder.is_available or (decoder.available_plugins == ("pillow",) and is_deep and not is_grey_2000):
             raise ModuleNotFoundError(name="pylibjpeg[all]")
 
         pixels = data.pixel_array
@@ -209,6 +217,9 @@ class Reader:
         is_version_2 = content[4:7] == b"n+2"
         image: Any = (nibabel.Nifti2Image if is_version_2 else nibabel.Nifti1Image).from_bytes(content)
         voxels = np.asanyarray(image.dataobj)
+        if int(image.header["intent_code"]) in CIFTI_INTENTS:
+            self._digest.update(content)
+            return
         if voxels.dtype.names:  # a colour volume
             voxels = voxels[voxels.dtype.names[0]]
         elif voxels.dtype.kind == "c":
@@ -330,10 +341,11 @@ def check_length(content: bytes) -> None:
     declared = 0
     if content[4:8] == b"ftyp":  # MP4 is a series of boxes, each of which begins with its length
         while declared + 16 <= len(content) and content[declared + 4 : declared + 8].isalnum():
-            size, _, large_size = struct.unpack_from(">I4sQ", content, declared)
-            if size == 0:  # the box ends with the file
+            size, box, large_size = struct.unpack_from(">I4sQ", content, declared)
+            end = declared + max(8, large_size if size == 1 else size)
+            if size == 0 or (end > len(content) and box not in MP4_BOXES):  # a box of size 0 ends with the file
                 break
-            declared += max(8, large_size if size == 1 else size)
+            declared = end
     elif content.startswith(b"RIFF"):
         declared = 8 + int.from_bytes(content[4:8], "little")
         declared = 0 if declared >= 1 << 32 else declared  # written to a pipe
@@ -350,6 +362,15 @@ def check_length(content: bytes) -> None:
         raise BrokenError(f"is cut short: it has {len(content):,} of at least {declared:,} bytes")
 
 
+def quarter_turns(frame: Any) -> int:
+    """Returns how often a player turns a frame to the left, as a phone's clip asks."""
+    return int(round(getattr(frame, "rotation", 0) / 90) % 4)  # early releases of PyAV 14 lack it
+
+
+def upright(frame: Any, pixel_format: str) -> Array:
+    return np.ascontiguousarray(np.rot90(frame.to_ndarray(format=pixel_format), quarter_turns(frame)))
+
+
 def playable(container: Any, stream: Any) -> bytes:
     """Converts a clip to H.264, or returns nothing if browsers play it as it is."""
     import av
@@ -362,10 +383,14 @@ def playable(container: Any, stream: Any) -> bytes:
     converted = io.BytesIO()
     with av.open(converted, "w", format="mp4") as output:
         encoder: Any = output.add_stream("h264", stream.average_rate or 25, options={"preset": "veryfast"})
-        encoder.codec_context.width = source.width + source.width % 2
-        encoder.codec_context.height = source.height + source.height % 2
         encoder.codec_context.pix_fmt = "yuv420p"
-        for number, frame in enumerate(container.decode(stream)):
+        for number, stored in enumerate(container.decode(stream)):
+            frame = stored
+            if quarter_turns(stored):
+                frame = av.VideoFrame.from_ndarray(upright(stored, "rgb24"), format="rgb24")
+            if number == 0:
+                encoder.codec_context.width = frame.width + frame.width % 2
+                encoder.codec_context.height = frame.height + frame.height % 2
             frame.pts = number
             frame.time_base = 1 / encoder.codec_context.framerate
             output.mux(encoder.encode(frame))
