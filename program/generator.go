@@ -112,7 +112,7 @@ func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 		if isolation.TrialOf(ctx) != nil {
 			open = isolation.OpenForTrials
 		}
-		g.script.project, err = open(folder.Dir, g.pool.scratch.dir, command, g.script.notify)
+		g.script.project, err = open(folder.Dir, g.pool.scratch.dir, command, g.script.notify, isolation.UnsurveyedOf(ctx)...)
 	}
 	if g.script != nil && err == nil && !isCold {
 		g.script.starter, err = warm.Open(g.pool.scratch.dir, command, g.script.project, g.script.log)

@@ -86,17 +86,20 @@ type Project struct {
 
 // Open surveys the project in dir and the folders that a command names, and chooses the method. The caller deletes
 // scratch after the last call. notify shows a warning to the user, once for each topic.
-func Open(dir, scratch, command string, notify func(topic, warning string)) (*Project, error) {
-	return open(dir, scratch, command, notify, false /* isForTrials */)
+// The survey does not descend into the folders in unsurveyed, which are protected all the same.
+func Open(dir, scratch, command string, notify func(topic, warning string), unsurveyed ...string) (*Project, error) {
+	return open(dir, scratch, command, notify, false /* isForTrials */, unsurveyed...)
 }
 
 // OpenForTrials is like [Open] for a command that nobody has prepared for Hone. It also protects the paths that the
 // command's scripts name.
-func OpenForTrials(dir, scratch, command string, notify func(topic, warning string)) (*Project, error) {
-	return open(dir, scratch, command, notify, true /* isForTrials */)
+func OpenForTrials(dir, scratch, command string, notify func(topic, warning string), unsurveyed ...string) (*Project, error) {
+	return open(dir, scratch, command, notify, true /* isForTrials */, unsurveyed...)
 }
 
-func open(dir, scratch, command string, notify func(topic, warning string), isForTrials bool) (*Project, error) {
+func open(
+	dir, scratch, command string, notify func(topic, warning string), isForTrials bool, unsurveyed ...string,
+) (*Project, error) {
 	root, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
@@ -143,7 +146,7 @@ func open(dir, scratch, command string, notify func(topic, warning string), isFo
 	}
 
 	p.readRecord()
-	unprotected := p.survey()
+	unprotected := p.survey(unsurveyed)
 	if choice == "off" || p.root == "/" { // a service that starts in / has no project
 		return p, nil
 	}

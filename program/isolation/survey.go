@@ -1,6 +1,7 @@
 package isolation
 
 import (
+	"context"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"hone/internal/datadir"
 	"hone/internal/filetree"
+	"hone/internal/lists"
 	"hone/internal/rescue"
 )
 
@@ -19,6 +21,20 @@ const (
 	// maxRoots bounds the mounts of a call.
 	maxRoots = 32
 )
+
+type unsurveyedKey struct{}
+
+// WithUnsurveyed returns a context whose generator has no use for some folders, given as absolute paths. A camera's folder
+// grows every day, and would use up the survey.
+func WithUnsurveyed(ctx context.Context, dirs ...string) context.Context {
+	return context.WithValue(ctx, unsurveyedKey{}, dirs)
+}
+
+// UnsurveyedOf returns the arguments of [WithUnsurveyed].
+func UnsurveyedOf(ctx context.Context) []string {
+	dirs, _ := ctx.Value(unsurveyedKey{}).([]string)
+	return dirs
+}
 
 // scope is what the views of a project cover.
 type scope struct {
@@ -39,15 +55,15 @@ type scope struct {
 // surveyor finds the scope and the shared paths of a project.
 type surveyor struct {
 	*Project
-	isRoot pathSet
-	queue  []string
+	isRoot, isUnsurveyed pathSet
+	queue                []string
 	// otherOwners has the paths whose user or group the user namespace lacks.
 	otherOwners pathSet
 	unprotected map[string][]string
 }
 
 // survey sets the scope and the shared paths. It returns the paths that no view can protect, by reason.
-func (p *Project) survey() (unprotected map[string][]string) {
+func (p *Project) survey(unsurveyed []string) (unprotected map[string][]string) {
 	p.roots = []string{p.root}
 	p.shared = pathSet{p.scratch: true, filepath.Join(p.root, ".hone"): true}
 	if p.root == "/" {
@@ -55,11 +71,12 @@ func (p *Project) survey() (unprotected map[string][]string) {
 	}
 
 	s := &surveyor{
-		Project:     p,
-		isRoot:      pathSet{p.root: true},
-		queue:       []string{p.root},
-		otherOwners: pathSet{},
-		unprotected: map[string][]string{},
+		Project:      p,
+		isRoot:       pathSet{p.root: true},
+		isUnsurveyed: lists.Set(lists.Map(unsurveyed, resolve)),
+		queue:        []string{p.root},
+		otherOwners:  pathSet{},
+		unprotected:  map[string][]string{},
 	}
 	for _, n := range p.named {
 		s.addNamed(n.path)
@@ -76,6 +93,10 @@ func (p *Project) survey() (unprotected map[string][]string) {
 
 // visit surveys a folder, and returns the number of its entries.
 func (s *surveyor) visit(dir string) int {
+	if s.isUnsurveyed[dir] {
+		s.followOwnLinks(dir)
+		return 0
+	}
 	has := func(name string) bool { return filetree.Exists(filepath.Join(dir, name)) }
 	isEnvironment := has("pyvenv.cfg") // the user may keep other files there
 	mayBeShared := dir != s.root && !isEnvironment
@@ -108,6 +129,20 @@ func (s *surveyor) visit(dir string) int {
 		}
 	}
 	return len(entries)
+}
+
+// followOwnLinks protects the folders to which an unsurveyed folder has links, and leaves them unsurveyed too.
+func (s *surveyor) followOwnLinks(dir string) {
+	for _, entry := range filetree.Entries(dir) {
+		if entry.Type() != fs.ModeSymlink {
+			continue
+		}
+		link := filepath.Join(dir, entry.Name())
+		if target := resolve(link); !covers(s.isRoot, target) {
+			s.isUnsurveyed[target] = true
+			s.follow(link)
+		}
+	}
 }
 
 // checkOwner looks for a writable path that has another user or group, or lies in such a folder.

@@ -36,6 +36,23 @@ func TestLinksThatNoViewCoversAreNamedAtTheStart(t *testing.T) {
 	f.expectNotice(t, "unprotected: they lie in a folder above the project, and are too large or too many to copy", "weights")
 }
 
+func TestAnUnsurveyedFolderIsNotSearchedButProtectedC42(t *testing.T) {
+	f := newFixture(t, map[string]string{"camera/day/up": "-> ../../..", "camera/south": "-> ../../south", "../south/a": "old"})
+	f.notices.Clear()
+	var err error
+	f.Project, err = Open("", f.scratch, "", f.notify, filepath.Join(f.root, "camera"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(f.Close)
+
+	if warning, isFound := f.notices.Load("unprotected: they are folders above the project"); isFound {
+		t.Errorf("the survey has entered camera/day: %s", warning)
+	}
+	f.expect(t, `printf new > camera/south/a`, "")
+	expectFiles(t, map[string]string{"../south/a": "old"})
+}
+
 func TestInAUserNamespaceACallWritesIntoTheFolderOfAnotherGroup(t *testing.T) {
 	f := newFixture(t, map[string]string{"cache/old": ""})
 	if os.Chown("cache", -1, os.Getegid()+1) != nil {

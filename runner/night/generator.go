@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"path/filepath"
 	"slices"
 
 	"github.com/goccy/go-yaml"
@@ -13,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/media/mediafile"
+	"hone/program/isolation"
 	"hone/runner/generation/campaigns"
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/request"
@@ -51,6 +53,9 @@ func (g *generator) Start(ctx context.Context) (design string, stop func(), err 
 		options.SpoolDir = workspace.CheckSpoolDir
 	} else if g.ws.IsGuest {
 		options.SpoolDir = embedded.GuestDir
+	}
+	if camera, err := filepath.Abs(g.ws.Nightly.Photographs); err == nil && g.ws.Nightly.Photographs != "" {
+		ctx = isolation.WithUnsurveyed(ctx, camera)
 	}
 	stop, err = g.ws.StartWorker(ctx, options)
 	if err != nil {
