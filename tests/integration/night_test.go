@@ -249,18 +249,19 @@ func TestANightAsksForAllItsLabelsAndForNoImageTwice(t *testing.T) {
 	p := newNightProject(t, "photographs: camera, ask: 3")
 	p.photograph("camera/"+dayOfNight(1), 14, false)
 
-	for i, want := range []int{12, 1, 1} { // the camera repeats its images
+	for i, want := range []int{12, 1, 0} { // the camera repeats its images, and adds one on the second day
 		number := i + 1
 		night := p.play(number, "sound", api.NightPromoted, "sound").Night
 		p.sortPhotographs()
 		camera := filepath.Join(p.dir, "camera")
 		noError(t, os.CopyFS(filepath.Join(camera, dayOfNight(number+1)), os.DirFS(filepath.Join(camera, dayOfNight(1)))))
+		p.photograph("camera/"+dayOfNight(2)+"/new", 1-min(i, 1), false)
 		if night.Photographs.AskedLabels != want {
 			t.Errorf("night %d has asked for %d labels", number, night.Photographs.AskedLabels)
 		}
 	}
 
-	if labels := p.play(4, "sound", api.NightPromoted, "sound").Night.Model.Labels; labels != 14 {
+	if labels := p.play(4, "sound", api.NightPromoted, "sound").Night.Model.Labels; labels != 13 {
 		t.Errorf("three nights have brought %d labels to train on", labels)
 	}
 }
