@@ -2,18 +2,15 @@ package predictions
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/csv"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"slices"
 	"strings"
 
 	"hone/dataio/summary"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/statistics"
 )
@@ -24,6 +21,8 @@ type Classifier struct {
 	// Folders are the classes that the model was trained on. Stated has them in the order of their numbers, if the user
 	// has stated it. Others are further classes that the table may name.
 	Folders, Stated, Others []string
+	// Empty are those of the Folders that had no image.
+	Empty []string
 	// LabelOf, if set, returns an image's true class, or "". The labels only choose among the possible numberings.
 	LabelOf func(image string) string
 	// Known is what earlier tables of the same command have shown.
@@ -46,8 +45,8 @@ type Findings struct {
 	HasClasses bool `json:",omitempty"`
 	// AreScoresByClass is set once a list of scores was not sorted, so that a score's position is its class.
 	AreScoresByClass bool `json:",omitempty"`
-	// Order names the rule by which the command numbers any model's classes, and Numbering has the result for one model.
-	Order     string         `json:",omitempty"`
+	// Orders name the rules by which the command may number any model's classes. Numbering has the result for one model.
+	Orders    []string       `json:",omitempty"`
 	Numbering map[int]string `json:",omitempty"`
 }
 
@@ -87,8 +86,8 @@ type tally struct {
 
 	// hasClasses is set if a row has a place for a class, and hasRivals if an image has two classes without scores.
 	hasClasses, hasRivals bool
-	// positions is the number of scores in a row that only their positions assign to classes.
-	positions        int
+	// positions are those of a row's scores, if nothing else assigns the scores to classes.
+	positions        []spelling
 	areScoresByClass bool
 	// loneScore is the column of a row's only score. isScaleUnknown is set if a class's only score is no probability.
 	loneScore      *group
@@ -190,74 +189,18 @@ func (t *tally) answerOf(r *ranking) spelling {
 	return spelling{}
 }
 
-// margins returns the difference between each image's two best scores, or else its stated margin, or else its only score.
-func (t *tally) margins(answers map[string]spelling) map[string]float64 {
-	margins := map[string]float64{}
-	lone := map[string]float64{}
-	for image, r := range t.rankings {
-		switch {
-		case len(r.best) == 2:
-			margins[image] = r.best[0].score - r.best[1].score
-		case r.margin != nil:
-			margins[image] = *r.margin
-		case len(r.best) == 1:
-			lone[image] = r.best[0].score
-		}
-	}
-
-	threshold, isSigmoid := t.threshold(lone, answers)
-	for image, score := range lone {
-		margins[image] = score
-		if isSigmoid {
-			margins[image] = 2 * math.Abs(score-threshold)
-		}
-	}
-	return margins
-}
-
-// threshold recognises the only score of a model with two classes as that of one fixed class. The score of the predicted
-// class is never below one half, and does not tell the classes apart.
-func (t *tally) threshold(scores map[string]float64, answers map[string]spelling) (_ float64, isSigmoid bool) {
-	if len(t.own) != 2 || len(scores) == 0 || t.loneScore == nil {
-		return 0, false
-	}
-	images := lists.SortedKeys(scores)
-	lists.SortBy(images, func(image string) float64 { return scores[image] })
-	lowest := scores[images[0]]
-	highest := scores[images[len(images)-1]]
-
-	middle := 0.5
-	if t.loneScore.isLogit() || lowest < 0 {
-		middle = 0
-	} else if highest > 1 && !strings.HasPrefix(t.loneScore.word, "score") { // percents
-		middle = 50
-	}
-
-	isLow := func(image string) bool { return answers[image] == answers[images[0]] }
-	low := lists.Count(images, isLow)
-	switch {
-	case lowest >= middle:
-		return 0, false
-	case low == len(images):
-		return middle, highest <= middle
-	}
-
-	// Rounded scores of both classes may tie at the threshold.
-	below := scores[images[low-1]]
-	above := scores[images[low]]
-	isMisplaced := func(image string) bool {
-		return (isLow(image) && scores[image] > below) || (!isLow(image) && scores[image] < above)
-	}
-	return min(max(middle, below), above), !slices.ContainsFunc(images, isMisplaced)
-}
-
 // classify returns each image's class, and sets the table's findings. It returns nil if the table is unclear.
 func (t *tally) classify(table *Table, answers map[string]spelling, columns []string) map[string]string {
 	table.Unclear = t.checkLayout(columns)
 	if table.Unclear != nil {
 		return nil
 	}
-	numbering, order, err := t.chooseNumbering(answers)
+	if t.needsPositions() {
+		for _, position := range t.positions {
+			t.note(position)
+		}
+	}
+	numbering, orders, err := t.chooseNumbering(answers)
 	if err != nil {
 		table.Unclear = err
 		return nil
@@ -272,7 +215,7 @@ func (t *tally) classify(table *Table, answers map[string]spelling, columns []st
 		return nil
 	}
 
-	table.Findings = Findings{HasClasses: true, AreScoresByClass: t.areScoresByClass, Order: order, Numbering: numbering.Classes}
+	table.Findings = Findings{HasClasses: true, AreScoresByClass: t.areScoresByClass, Orders: orders, Numbering: numbering.Classes}
 	if numbering.Source != "" && numbering.Source != byNames {
 		first := slices.Min(lists.SortedKeys(numbering.Classes))
 		table.Note = fmt.Sprintf("The classes are numbered as in %s: %d is %s.", numbering.Source, first, numbering.Classes[first])
@@ -280,71 +223,11 @@ func (t *tally) classify(table *Table, answers map[string]spelling, columns []st
 	return classes
 }
 
-// checkLayout returns an error if the columns do not say which class a score has.
-func (t *tally) checkLayout(columns []string) error {
-	const addPrediction = "add the column prediction"
-
-	var needsPositions, isAnswered bool
-	for _, r := range t.rankings {
-		isAnswered = isAnswered || r.stated != nil
-		needsPositions = needsPositions || (r.isByPosition && r.stated == nil && (r.named == nil || t.areScoresByClass))
-	}
-	switch {
-	case !t.hasClasses:
-		return fmt.Errorf("it names no class: %s, or pass --include-index to timm's inference.py. If one of its columns (%s) "+
-			"has the class, set %s%s", addPrediction, shown(columns), t.wording.RenameRemedy("COLUMN", "prediction"), t.sigmoidRemedy())
-	case t.hasRivals:
-		return errors.New("an image has rows with different classes, and no scores: add the column confidence")
-	case isAnswered:
-		return nil
-	case t.isScaleUnknown:
-		return fmt.Errorf("its only score is no probability from 0 to 1: %s", addPrediction)
-	case t.strayColumn != "":
-		return fmt.Errorf("only some of the classes (%s) have a column, and %.40q is no class: %s, or set %s",
-			shown(t.own), t.strayColumn, addPrediction, t.wording.RenameRemedy(humanize.Printable(t.strayColumn), "CLASS"))
-	case needsPositions && !t.areScoresByClass:
-		return fmt.Errorf("every row has its scores in descending order, so their positions may be ranks and not classes: "+
-			"%s, or pass --include-index to timm's inference.py", addPrediction)
-	case needsPositions && t.positions != len(t.own):
-		return fmt.Errorf("a row has %d scores, but the model has %d classes (%s). %s", t.positions, len(t.own), shown(t.own),
-			strings.TrimSuffix(t.wording.ClassesRemedy(), "."))
-	}
-	return nil
-}
-
-func (t *tally) sigmoidRemedy() string {
-	if len(t.own) != 2 || t.loneScore == nil {
-		return ""
-	}
-	prefix := "p_"
-	if t.loneScore.isLogit() {
-		prefix = "logit_"
-	}
-	class := humanize.Printable(t.own[1])
-	return fmt.Sprintf(". If a column has the score of %s, set %s", class, t.wording.RenameRemedy("COLUMN", prefix+class))
-}
-
-// checkAnswers returns an error if the answers are not the model's classes. Once the command has named classes, such
-// answers are only a poor model's failures.
-func (t *tally) checkAnswers(answers map[string]spelling, classes map[string]string) error {
-	var known, strayNumbers int
-	unknown := map[string]bool{}
-	for image, answer := range answers {
-		if classes[image] != "" {
-			known++
-			continue
-		}
-		unknown[cmp.Or(answer.text, `""`)] = true
-		if number, isNumber := summary.ClassNumber(answer.text); isNumber && number >= 0 {
-			strayNumbers++
-		}
-	}
-	if t.Known.HasClasses || known > strayNumbers {
-		return nil
-	}
-	return fmt.Errorf("its predictions (%s) are not the names or the numbers of the classes (%s): write those, or name "+
-		"the column that has them with %s", shown(lists.SortedKeys(unknown)), shown(t.own),
-		t.wording.RenameRemedy("COLUMN", "prediction"))
+// needsPositions reports whether an image's class is the position of its highest score.
+func (t *tally) needsPositions() bool {
+	return slices.ContainsFunc(lists.SortedValues(t.rankings), func(r *ranking) bool {
+		return r.isByPosition && r.stated == nil && (r.named == nil || t.areScoresByClass)
+	})
 }
 
 // WriteCSV writes the columns file and prediction, and those of [Classifier].Further that the table has.

@@ -244,20 +244,25 @@ func TestNumbersAreReadInTheOrderThatIsCertain(t *testing.T) {
 	const both = "file,prediction\na.png,0\nb.png,1\n"
 
 	check(t, map[string]example{
-		"two orders":   {Classifier{Folders: cased}, both, "refused: classes: [cat, dog]"},
-		"stated":       {Classifier{Folders: cased, Stated: []string{"bird", "Cat"}}, both, "a=bird b=Cat"},
-		"by labels":    {Classifier{Folders: cased, LabelOf: labels}, both, "a=bird b=Cat"},
-		"later number": {Classifier{Folders: []string{"a", "c10", "c2"}}, "file,prediction\na.png,0\n", "refused: number 1 is c10"},
-		"names":        {Classifier{Folders: digits}, "file,prediction\na.png,1\nb.png,3\n", "a=1 b=3"},
-		"numbers":      {Classifier{Folders: digits}, both, "a=1 b=2"},
-		"either":       {Classifier{Folders: digits}, "file,prediction\na.png,1\n", "refused: call their column class_name"},
-		"as names":     {Classifier{Folders: digits}, "file,class_name\na.png,1\n", "a=1"},
-		"as numbers":   {Classifier{Folders: digits}, "file,index\na.png,1\n", "a=2"},
-		"columns":      {Classifier{Folders: digits}, ",1,2,3\na.png,.1,.7,.2\n", "a=2/0.5"},
-		"with words":   {Classifier{Folders: []string{"1", "2", "x"}}, "file,prediction\na.png,1\nb.png,x\n", "a=1 b=x"},
-		"no class":     {Classifier{}, "file,prediction\na.png,0\nb.png,1\n0.png,-1\n1.png,999\n", "0= 1= a=big dog b=cat"},
-		"odd names":    {Classifier{Folders: []string{"(none)", "label"}}, "file,(none),label\na.png,.2,.8\n", "a=label/0.6"},
-		"odd answer":   {Classifier{Folders: []string{"(none)", "x"}}, "file,prediction\na.png,(none)\n", "a=(none)"},
+		"two orders":    {Classifier{Folders: cased}, both, "refused: classes: [cat, dog]"},
+		"stated":        {Classifier{Folders: cased, Stated: []string{"bird", "Cat"}}, both, "a=bird b=Cat"},
+		"by labels":     {Classifier{Folders: cased, LabelOf: labels}, both, "a=bird b=Cat"},
+		"later number":  {Classifier{Folders: []string{"a", "c10", "c2"}}, "file,prediction\na.png,0\n", "refused: number 1 is c10"},
+		"names":         {Classifier{Folders: digits}, "file,prediction\na.png,1\nb.png,3\n", "a=1 b=3"},
+		"numbers":       {Classifier{Folders: digits}, both, "a=1 b=2"},
+		"either":        {Classifier{Folders: digits}, "file,prediction\na.png,1\n", "refused: call their column class_name"},
+		"as names":      {Classifier{Folders: digits}, "file,class_name\na.png,1\n", "a=1"},
+		"as numbers":    {Classifier{Folders: digits}, "file,index\na.png,1\n", "a=2"},
+		"columns":       {Classifier{Folders: digits}, ",1,2,3\na.png,.1,.7,.2\n", "a=2/0.5"},
+		"with words":    {Classifier{Folders: []string{"1", "2", "x"}}, "file,prediction\na.png,1\nb.png,x\n", "a=1 b=x"},
+		"no class":      {Classifier{}, "file,prediction\na.png,0\nb.png,1\n0.png,-1\n1.png,999\n", "0= 1= a=big dog b=cat"},
+		"odd names":     {Classifier{Folders: []string{"(none)", "label"}}, "file,(none),label\na.png,.2,.8\n", "a=label/0.6"},
+		"odd answer":    {Classifier{Folders: []string{"(none)", "x"}}, "file,prediction\na.png,(none)\n", "a=(none)"},
+		"sorted scores": {Classifier{Folders: digits}, "file,class,scores\na.png,3,[.7 .2]\n", "a=3/0.5"},
+		"a class image": {Classifier{Folders: []string{"image", "table", "text"}}, "image,prediction,ms\na.png,text,7\n", "a=text"},
+		"empty folder":  {Classifier{Empty: []string{"cat"}}, both, "refused: 1 is cat by the sorted folders, but fox by"},
+		"skipped":       {Classifier{Empty: []string{"cat"}}, "file,probs\na.png,[.2 .8]\n", "a=fox/0.6"},
+		"counted":       {Classifier{Empty: []string{"cat"}}, "file,probs\na.png,[.2 .8 0]\n", "a=cat/0.6"},
 		"own numbering": {
 			Classifier{Folders: cased, Stated: cased, Known: Findings{Numbering: map[int]string{0: "bird", 1: "Cat"}}},
 			both, "a=bird b=Cat",
@@ -283,6 +288,28 @@ func TestTheFindingsOfASoundModelSettleThoseOfAPoorOne(t *testing.T) {
 		"swapped":       {poor, "file,probs\na.png,[.1 .9]\nb.png,[.8 .2]\n", "a=Cat/0.8 b=bird/0.6"},
 		"diverged":      {poor, "file,probs\na.png,[nan nan]\nb.png,[nan nan]\n", "a= b="},
 		"further class": {larger, "file,probs\na.png,[.9 .1 0]\nb.png,[.2 .8 0]\n", "a=ant/0.8 b=bird/0.6"},
+	})
+}
+
+func TestANewClassCanSeparateTwoOrders(t *testing.T) {
+	const both = "file,prediction\na.png,0\nb.png,1\n"
+	first, err := read(t, Classifier{Folders: []string{"ant", "bird"}}, "x.csv", both)
+	if err != nil {
+		t.Fatal(err)
+	}
+	later := Classifier{Folders: []string{"Cat", "ant", "bird"}, Known: first.Findings}
+	later.Known.Numbering = nil
+	labelled := func(a, b string) Classifier {
+		c := later
+		c.LabelOf = func(image string) string { return map[string]string{"a.png": a, "b.png": b}[image] }
+		return c
+	}
+
+	check(t, map[string]example{
+		"timm":         {labelled("ant", "bird"), both, "a=ant b=bird"},
+		"torchvision":  {labelled("Cat", "ant"), both, "a=Cat b=ant"},
+		"a poor model": {labelled("bird", "Cat"), both, "a=Cat b=ant"},
+		"no labels":    {later, both, "refused: classes: [cat, dog]"},
 	})
 }
 

@@ -18,7 +18,7 @@ var (
 	predictionWords = strings.Fields("prediction predictions predicted pred preds ypred predictedclass predclass " +
 		"predictedlabel predlabel predictionlabel")
 	nameWords   = strings.Fields("classname labelname name names")
-	labelWords  = strings.Fields("label labels class classes category")
+	labelWords  = strings.Fields("label labels class classes cls category")
 	numberWords = strings.Fields("index indices classid classindex classidx labelid categoryid")
 	classWords  = slices.Concat(predictionWords, nameWords, labelWords, numberWords)
 
@@ -64,7 +64,7 @@ type layout struct {
 	classes, scores []*group
 	// others are the columns without a meaning.
 	others []int
-	// isPartial is set if only some of the classes have a column under their own name.
+	// isPartial is set if only some of the classes have a column under their own name, and none has the prediction.
 	isPartial bool
 }
 
@@ -160,6 +160,7 @@ func (ls *layouts) newLayout(header []string) *layout {
 	for _, g := range groups {
 		ls.place(l, g)
 	}
+	l.isPartial = l.isPartial && !slices.ContainsFunc(l.classes, (*group).isPrediction)
 	lists.SortBy(l.classes, func(g *group) int { return slices.Index(classWords, g.word) })
 	lists.SortBy(l.scores, func(g *group) int { return slices.Index(scoreWords, g.word) })
 	return l

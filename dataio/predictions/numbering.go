@@ -1,9 +1,7 @@
 package predictions
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,81 +39,106 @@ func (t *tally) classOf(class spelling, numbering map[int]string) string {
 // candidate is a numbering that the command may use.
 type candidate struct {
 	summary.Numbering
+	// order names the rule that it follows. It is "" for the numbering of the model's earlier tables.
+	order string
 	// isUnusual is set if it counts only where the table or the labels demand it.
 	isUnusual bool
 }
 
-// candidates returns the possible numberings, the most likely first. mayBeNames is set if the numbers may be names.
-func (t *tally) candidates(mayBeNames bool) (all []candidate) {
-	isStated := len(t.Stated) > 0
-	usual := summary.FolderNumberings(t.Folders)
-	if isStated {
-		usual = []summary.Numbering{summary.InOrder("your list", t.Stated)}
-	}
+// filledFolders returns the folders that had images. timm and Hugging Face's datasets number only those.
+func (t *tally) filledFolders() []string {
+	return lists.Filter(t.Folders, func(folder string) bool { return !slices.Contains(t.Empty, folder) })
+}
 
-	if t.Known.Numbering != nil {
-		source := cmp.Or(t.Known.Order, "the model's earlier predictions")
-		all = append(all, candidate{Numbering: summary.Numbering{Source: source, Classes: t.Known.Numbering}})
-	}
-	names := summary.Numbering{Source: byNames, Classes: map[int]string{}}
-	for _, class := range slices.Concat(t.Others, t.own) {
-		if number, err := strconv.Atoi(class); err == nil {
-			names.Classes[number] = class
+// candidates returns the possible numberings, the most likely first. mayBeNames is set if the numbers may be names.
+func (t *tally) candidates(mayBeNames bool) []candidate {
+	all := []candidate{{Numbering: summary.Numbering{Source: "the model's earlier predictions", Classes: t.Known.Numbering}}}
+	add := func(numbering summary.Numbering, remark string) {
+		for i, n := range []summary.Numbering{numbering, numbering.FromOne()} {
+			c := candidate{Numbering: n, order: n.Source, isUnusual: i > 0}
+			c.Source += remark
+			all = append(all, c)
 		}
 	}
-	if mayBeNames && len(names.Classes) > 0 {
-		all = append(all, candidate{Numbering: names, isUnusual: isStated})
+
+	if mayBeNames {
+		names := summary.Numbering{Source: byNames, Classes: map[int]string{}}
+		for _, class := range slices.Concat(t.Others, t.own) {
+			if number, err := strconv.Atoi(class); err == nil {
+				names.Classes[number] = class
+			}
+		}
+		all = append(all, candidate{Numbering: names, order: byNames, isUnusual: len(t.Stated) > 0})
 	}
-	for _, numbering := range usual {
-		all = append(all, candidate{Numbering: numbering}, candidate{Numbering: numbering.FromOne(), isUnusual: true})
+	if len(t.Stated) > 0 {
+		add(summary.InOrder("your list", t.Stated), "")
+	} else {
+		filled := summary.FolderNumberings(t.filledFolders())
+		for i, numbering := range summary.FolderNumberings(t.Folders) {
+			add(numbering, "")
+			add(filled[i], ", without the empty ones")
+		}
 	}
 
 	all = lists.Filter(all, func(c candidate) bool { return len(c.Classes) > 0 })
 	isUsual := func(c candidate) bool { return !c.isUnusual }
-	return append(lists.Filter(all, isUsual), slices.DeleteFunc(all, isUsual)...)
+	usual := lists.Filter(all, isUsual)
+	return append(usual, slices.DeleteFunc(all, isUsual)...)
 }
 
-// chooseNumbering returns the numbering of the table, which is zero if it needs none. order is its source, once that is
-// certain enough for later models.
-func (t *tally) chooseNumbering(answers map[string]spelling) (_ summary.Numbering, order string, _ error) {
-	numbers := map[int]bool{}
+// narrowed returns the candidates that fit, or all of them if none does.
+func narrowed(all []candidate, fits func(candidate) bool) []candidate {
+	if fitting := lists.Filter(all, fits); fitting != nil {
+		return fitting
+	}
+	return all
+}
+
+// chooseNumbering returns the numbering of the table, which is zero if it needs none, and the orders that remain possible.
+func (t *tally) chooseNumbering(answers map[string]spelling) (_ summary.Numbering, orders []string, _ error) {
+	var numbers []int
 	var hasWords, hasOnlyNumber, hasOtherNumber bool
 	for class := range t.spellings {
 		number, isNumber := t.numberOf(class)
 		if isNumber && number >= 0 {
-			numbers[number] = true
+			numbers = append(numbers, number)
 			hasOnlyNumber = hasOnlyNumber || class.isNumber || !value{text: class.text}.isNumber() // as LABEL_0
 			hasOtherNumber = hasOtherNumber || !t.classes.Has(class.text)
 		}
 		hasWords = hasWords || (!isNumber && !class.isName && t.classes.Has(class.text))
 	}
 	if hasWords && !hasOnlyNumber && !hasOtherNumber {
-		return summary.Numbering{}, byNames, nil
+		return summary.Numbering{}, []string{byNames}, nil
 	}
-	all := t.candidates(!hasOnlyNumber)
-	if len(numbers) == 0 || len(all) == 0 {
-		return summary.Numbering{}, t.Known.Order, nil
+	possible := t.candidates(!hasOnlyNumber)
+	if numbers == nil || possible == nil {
+		return summary.Numbering{}, t.Known.Orders, nil
 	}
 
 	// A network may have more outputs than classes, so a number without a class is no error.
-	possible := lists.Filter(all, func(c candidate) bool {
-		return !slices.ContainsFunc(lists.SortedKeys(numbers), func(number int) bool { return c.Classes[number] == "" })
+	possible = narrowed(possible, func(c candidate) bool {
+		return !slices.ContainsFunc(numbers, func(number int) bool { return c.Classes[number] == "" })
 	})
-	if possible == nil {
-		possible = all
+	if t.needsPositions() {
+		possible = narrowed(possible, func(c candidate) bool { return c.order == byNames || len(c.Classes) == len(t.positions) })
 	}
 
-	// The labels do not overrule a known order, or a model that confuses two classes would seem to be right.
-	if known, found := lists.First(possible, func(c candidate) bool { return c.Source == t.Known.Order }); found {
-		return known.Numbering, known.Source, nil
+	// The labels cannot bring back a refuted order, or a model that confuses two classes would seem to be right.
+	if t.Known.Orders != nil {
+		possible = narrowed(possible, func(c candidate) bool { return c.order == "" || slices.Contains(t.Known.Orders, c.order) })
 	}
 	return t.chooseByLabels(possible, answers)
 }
 
-func (t *tally) chooseByLabels(possible []candidate, answers map[string]spelling) (_ summary.Numbering, order string, _ error) {
+func (t *tally) chooseByLabels(possible []candidate, answers map[string]spelling) (_ summary.Numbering, orders []string, _ error) {
 	var votes summary.Votes
+	hasLabels := false
 	for image, answer := range answers {
-		if number, isNumber := t.numberOf(answer); isNumber && t.LabelOf != nil && t.LabelOf(image) != "" {
+		if t.LabelOf == nil || t.LabelOf(image) == "" {
+			continue
+		}
+		hasLabels = true
+		if number, isNumber := t.numberOf(answer); isNumber {
 			votes.Add(strconv.Itoa(number), t.classes.Spell(t.LabelOf(image)))
 		}
 	}
@@ -134,21 +157,21 @@ func (t *tally) chooseByLabels(possible []candidate, answers map[string]spelling
 		}
 	}
 
-	order = best.Source
+	// If the labels have decided for an earlier model and do not for this one, it is poor in either order.
+	isSettled := t.Known.Numbering != nil || len(t.Stated) > 0 || (t.Known.HasClasses && hasLabels)
 	for _, other := range possible {
-		if maps.Equal(meaningOf(other), meaningOf(best)) || votes.Prefer(meaningOf(best), meaningOf(other)) {
+		if votes.Prefer(meaningOf(best), meaningOf(other)) {
 			continue
 		}
-		isLessLikely := t.Known.Numbering != nil || len(t.Stated) > 0 || (other.isUnusual && !best.isUnusual)
-		if err := t.doubt(best, other); err != nil && !isLessLikely {
-			return summary.Numbering{}, "", err
+		isLessLikely := other.isUnusual && !best.isUnusual
+		if err := t.doubt(best, other); err != nil && !isSettled && !isLessLikely {
+			return summary.Numbering{}, nil, err
 		}
-		order = ""
+		if other.order != "" {
+			orders = lists.AppendUnique(orders, other.order)
+		}
 	}
-	if t.Known.Numbering != nil && best.Source == possible[0].Source { // it has only this model's classes
-		order = ""
-	}
-	return best.Numbering, order, nil
+	return best.Numbering, orders, nil
 }
 
 // doubt returns the error for two numberings that both remain possible, or nil if no number has two meanings.

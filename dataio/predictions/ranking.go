@@ -228,8 +228,8 @@ func (t *tally) addScores(r *ranking, scores filled, classes []filled) {
 	hasKeys := len(scores.keys) == len(scores.values)
 	paired, isPaired := lists.First(classes, func(f filled) bool { return len(f.values) == len(scores.values) })
 	r.isByPosition = !isPaired && !scores.isByClass
-	isAnswered := len(classes) > 0 && classes[0].isPrediction()
 
+	var positions []spelling
 	previous := math.Inf(1)
 	for i, v := range scores.values {
 		score := v.number()
@@ -241,16 +241,19 @@ func (t *tally) addScores(r *ranking, scores filled, classes []filled) {
 			class = paired.spelling(i)
 		}
 
-		if r.isByPosition && isAnswered { // they give only the margin, so they say nothing about the numbering
-			r.offer(class, score)
+		r.offer(class, score)
+		if !r.isByPosition {
+			t.note(class)
 			continue
 		}
-		t.offer(r, class, score)
-		t.areScoresByClass = t.areScoresByClass || (r.isByPosition && score > previous)
+		positions = append(positions, class)
+		t.areScoresByClass = t.areScoresByClass || score > previous
 		previous = score
 	}
-	if r.isByPosition && !isAnswered {
-		t.positions = len(scores.values)
+
+	t.hasClasses = true
+	if len(positions) > len(t.positions) {
+		t.positions = positions
 	}
 }
 

@@ -55,6 +55,7 @@ func (e *evaluator) readClassifier(
 		Source:  source,
 		Folders: lists.SortedValues(model.Classes),
 		Stated:  classes.Stated,
+		Empty:   classes.Empty,
 		Others:  e.fixed.classes(),
 		LabelOf: func(image string) string { return labels[image] },
 		Known:   e.results.Findings(classes, command),

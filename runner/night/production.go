@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
@@ -17,7 +18,8 @@ type production struct {
 }
 
 func (p *production) SaveClasses(model steps.Model) error {
-	return p.results.SaveClasses(model.Night.Day, files.Classes{Trained: model.Classes, Stated: p.ws.Script.Classes})
+	empty := p.results.EmptyClasses(lists.SortedValues(model.Classes))
+	return p.results.SaveClasses(model.Night.Day, files.Classes{Trained: model.Classes, Stated: p.ws.Script.Classes, Empty: empty})
 }
 
 // Model reads the model's file of classes. A model that 0.7 has trained has no such file. It gets the classes of that

@@ -8,6 +8,7 @@ import (
 
 	"hone/dataio/predictions"
 	"hone/internal/filetree"
+	"hone/internal/lists"
 	"hone/runner/project"
 )
 
@@ -16,12 +17,22 @@ type Classes struct {
 	// Trained has them by their numbers in {data}. Stated is the key classes at the time of the training.
 	Trained map[int]string
 	Stated  []string `json:",omitempty"`
+	// Empty are those of Trained that had no image.
+	Empty []string `json:",omitempty"`
 	// Findings are what the model's tables have shown. Predict is the digest of the command that wrote those.
 	Findings predictions.Findings `json:",omitzero"`
 	Predict  string               `json:",omitempty"`
 }
 
 func (r Results) classesFile(day string) string { return filepath.Join(r.Dir, classesDir, day+".json") }
+
+// EmptyClasses returns the classes whose folders have no image in {data}, as the last training has got it.
+func (r Results) EmptyClasses(classes []string) []string {
+	return lists.Filter(classes, func(class string) bool {
+		dir := filepath.Join(r.Dir, "data", "train", class)
+		return filetree.IsDir(dir) && len(filetree.Entries(dir)) == 0
+	})
+}
 
 // SaveClasses keeps the classes of a night's model.
 func (r Results) SaveClasses(day string, classes Classes) error {
@@ -54,7 +65,7 @@ func (r Results) Findings(model Classes, predict string) predictions.Findings {
 	}
 	findings.Numbering = model.Findings.Numbering
 	if findings.Numbering != nil { // its trainer may have used another order
-		findings.Order = ""
+		findings.Orders = nil
 	}
 	return findings
 }
