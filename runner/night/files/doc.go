@@ -3,7 +3,7 @@
 //   - camera.go: the new photographs in the camera's folder. walk.go lists it, memory.go knows the files of earlier
 //     nights, dates.go reads days and sites from paths, sites.go finds dark sites, and account.go reports the result
 //   - images.go: copies of imported photographs, and of the answers to label requests
-//   - predictions.go: a model's class and margin for each photograph
+//   - classes.go: each model's classes, and what its predictions have shown about their numbers
 //   - embeddings.go: the teacher's embeddings, and the pretrained encoder that makes them
 //   - sorting.go: the folder in which people label by moving files
 //   - results.go: the loop's folder in hone-results, and how long its files stay
