@@ -198,7 +198,7 @@ func TestAnAbsentMountAMoveOrARestoreRepeatsNothing(t *testing.T) {
 	c.check(os.Rename(c.Dir, share))
 	requireSaid(t, c.expect("2025-06-02"), "cannot be read")
 	c.check(os.Mkdir(c.Dir, 0o755))
-	c.expect("2025-06-03")
+	requireSaid(t, c.expect("2025-06-03"), "is empty")
 	c.check(os.Remove(c.Dir))
 	c.check(os.Rename(share, c.Dir))
 	if _, a := c.play("2025-06-04"); a.Taken != 0 || a.Earlier != len(names) {
@@ -285,6 +285,19 @@ func TestTheStateOfAnEarlierReleaseKeepsWorking(t *testing.T) {
 	}
 	c.expect("2025-06-02", "new.png")
 	c.expect("2025-06-03")
+}
+
+func TestTheMemoryOfAbsentFilesIsBounded(t *testing.T) {
+	const recordBytes = 32
+	c := newTestCamera(t)
+	writeFiles(t, c.StateDir, map[string]string{"camera.seen": strings.Repeat("x", 100_010*recordBytes)})
+	c.write("2025-06-01", "a.png")
+
+	c.expect("2025-06-01", "a.png")
+
+	if size := filetree.StampAt(filepath.Join(c.StateDir, "camera.seen")).Size; size != 100_001*recordBytes {
+		t.Errorf("the memory has %d records", size/recordBytes)
+	}
 }
 
 func TestAnOldDaysFolderIsListedOnlyAfterAChange(t *testing.T) {

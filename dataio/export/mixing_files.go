@@ -77,7 +77,7 @@ func (m *mixer) convertPicture(example *labelled.Example, picture *annotation.Pi
 
 func (m *mixer) writeMembers(writer *filesWriter, row *api.Row, members []loop.Member) (err error) {
 	main := &members[0]
-	if annotation.KindOf(main.Ext) == annotation.Image {
+	if imagefile.HasExtension(main.Ext) {
 		*main, err = m.convert(*main)
 		m.noteFileType(main.Ext)
 	} else { // such as a sound, which belongs in the folder of the samples' sounds

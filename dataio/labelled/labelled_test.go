@@ -16,6 +16,8 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/image/bmp"
+
 	"hone/api"
 	"hone/dataio/realdata"
 	"hone/internal/lists"
@@ -225,5 +227,17 @@ func TestATableOfNumbersLabelsItsImages(t *testing.T) {
 		if got := labelsOf(t, dir, c.format); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.format, got, c.want)
 		}
+	}
+}
+
+func TestALabelledBMPIsRead(t *testing.T) {
+	var file bytes.Buffer
+	_ = bmp.Encode(&file, image.NewGray(image.Rect(0, 0, 4, 4)))
+	dir := files{"cat/1.bmp": file.String(), "dog/1.jpg": photograph(9)}.write(t, t.TempDir())
+
+	set, err := Read(dir, realdata.Options{Format: "imagefolder"})
+
+	if err != nil || len(set.Examples) != 2 {
+		t.Errorf("got %+v, %v", set, err)
 	}
 }

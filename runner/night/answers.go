@@ -35,7 +35,7 @@ func readAnswers(s *session, photographs []*plan.Photograph) (*labelled.Set, err
 		isTaken[p.Path] = true
 	}
 	if len(undecodable) > 0 {
-		s.notef("Left out %s for a photograph that Hone cannot train on. For example, %s %s.",
+		s.notef("Left out %s, because Hone cannot train on the photograph. For example, %s %s.",
 			humanize.Count(len(undecodable), "answer"), undecodable[0].Example, undecodable[0].Fault)
 	}
 	if len(unsuitable) > 0 {

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/loop/monitoring"
 )
 
 // history builds a loop's entries.
@@ -243,5 +244,23 @@ func TestAModelThatIsMeasuredAgainHasTheNewFigure(t *testing.T) {
 
 	if quality := Replay(h).Summary("m").Quality; quality != "50.0% accuracy on the 60 examples of the fixed set." {
 		t.Errorf("after the measurement: %s", quality)
+	}
+}
+
+func TestADarkSiteIsAProblemUntilANightFindsItSound(t *testing.T) {
+	withSites := func(h history, dark ...api.DarkSite) history {
+		h = h.promoted(.9)
+		h[len(h)-1].Night.Photographs = &api.NightPhotographs{Imported: 1, DarkSites: dark}
+		return h
+	}
+	dark := withSites(nil, api.DarkSite{CapturedBy: "plant/south"})
+
+	for _, h := range []history{dark, slices.Clip(dark).night(api.NightRunning, 0)} {
+		if keys := h.problems(); len(keys) != 1 || monitoring.SourceOf(keys[0]) != "plant/south" {
+			t.Errorf("the problems %q do not name the site as their source", keys)
+		}
+	}
+	if keys := withSites(dark).problems(); len(keys) > 0 {
+		t.Errorf("the site has recovered, but the problems are %q", keys)
 	}
 }

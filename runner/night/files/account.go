@@ -78,6 +78,9 @@ func (a *Account) leaveOut(name string, reason error, isFault bool) {
 // Describe returns what a person should know beyond the number of taken photographs. dir is the camera's folder.
 func (a *Account) Describe(dir string) (notes, warnings []string) {
 	notef := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	if a.Earlier+a.Taken+a.Repeated.Count+a.Old.Count+a.Later.Count+len(a.LeftOut) == 0 {
+		notef("The folder %s is empty. If it is a share, check that it is mounted.", dir)
+	}
 	if len(a.Sites) > 1 {
 		sites := lists.Map(a.Sites, func(s SiteCount) string { return fmt.Sprintf("%s %d", s.CapturedBy, s.Taken) })
 		notef("Photographs by site: %s.", humanize.List(humanize.Abbreviate(sites, maxNamed)))

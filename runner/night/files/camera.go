@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/importing"
+	"hone/dataio/importing/folder"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
@@ -203,12 +204,12 @@ func (in *Intake) candidates(unseen []*photograph) (candidates []*photograph) {
 	return candidates
 }
 
-// formatError names the formats that can be converted, so that other files do not hide them.
+// formatError names the formats of images and clips, so that other files do not hide them.
 func formatError(name string) error {
-	if importing.Conversion(name) == "" {
+	if importing.Conversion(name) == "" && !folder.IsBinaryFormat(name) {
 		return errors.New("is in no format for images")
 	}
-	return fmt.Errorf("has the format %s, which a night does not read", strings.ToUpper(path.Ext(name)[1:]))
+	return fmt.Errorf("has the unsupported format %s", strings.ToUpper(folder.Type(name)))
 }
 
 // setDay gives a file the certain date in its path, or else the day of its last change.
