@@ -97,14 +97,15 @@ func TestEveryLayoutOfTheSameScoresGivesTheSamePredictions(t *testing.T) {
 		"LABEL_0.csv": "file,LABEL_0,LABEL_1,LABEL_2\na.png,.1,.7,.2\nb.png,.5,.1,.4\n",
 		"pairs.json":  `{"a.png": [["cat", 0.7], ["fox", 0.2]], "b.png": [[0, 0.5], [2, 0.4]]}`,
 
-		"pandas' index.csv":     ",big dog,cat,fox\na.png,.1,.7,.2\nb.png,.5,.1,.4\n",
-		"pandas' numbers.csv":   ",0,1,2\na.png,.1,.7,.2\nb.png,.5,.1,.4\n",
-		"pandas' reset.csv":     ",index,0,1,2\n0,a.png,.1,.7,.2\n1,b.png,.5,.1,.4\n",
-		"semicolons.csv":        "\ufeff;Big_Dog;Cat;Fox\r\na.png;0,1;0,7;0,2\r\nb.png;0,5;1,0e-01;0,4\r\n",
-		"percents.tsv":          "file\tP(big dog)\tP(cat)\tP(fox)\na.png\t10%\t70.0%\t20 %\nb.png\t50%\t10%\t40%\n",
-		"suffixes.csv":          "id,cat_prob,fox_prob,big_dog_prob,blur_score\na,.7,.2,.1,9\nb,.1,.4,.5,9\n",
-		"from one.csv":          "file,p1,p2,p3\na.png,.1,.7,.2\nb.png,.5,.1,.4\n",
-		"pandas' columns.json":  `{"0": {"a.png": 0.1, "b.png": 0.5}, "1": {"a.png": 0.7, "b.png": 0.1}, "2": {"a.png": 0.2, "b.png": 0.4}}`,
+		"pandas' index.csv":   ",big dog,cat,fox\na.png,.1,.7,.2\nb.png,.5,.1,.4\n",
+		"pandas' numbers.csv": ",0,1,2\na.png,.1,.7,.2\nb.png,.5,.1,.4\n",
+		"pandas' reset.csv":   ",index,0,1,2\n0,a.png,.1,.7,.2\n1,b.png,.5,.1,.4\n",
+		"semicolons.csv":      "\ufeff;Big_Dog;Cat;Fox\r\na.png;0,1;0,7;0,2\r\nb.png;0,5;1,0e-01;0,4\r\n",
+		"percents.tsv":        "file\tP(big dog)\tP(cat)\tP(fox)\na.png\t10%\t70.0%\t20 %\nb.png\t50%\t10%\t40%\n",
+		"suffixes.csv":        "id,cat_prob,fox_prob,big_dog_prob,blur_score\na,.7,.2,.1,9\nb,.1,.4,.5,9\n",
+		"from one.csv":        "file,p1,p2,p3\na.png,.1,.7,.2\nb.png,.5,.1,.4\n",
+		"pandas' columns.json": `{"0": {"a.png": 0.1, "b.png": 0.5},
+			"1": {"a.png": 0.7, "b.png": 0.1}, "2": {"a.png": 0.2, "b.png": 0.4}}`,
 		"pandas' default.json":  `{"file": {"0": "a.png", "1": "b.png"}, "probs": {"0": [0.1, 0.7, 0.2], "1": [0.5, 0.1, 0.4]}}`,
 		"pandas' rows.json":     `{"0": {"file": "a.png", "p": [0.1, 0.7, 0.2]}, "1": {"file": "b.png", "p": [0.5, 0.1, 0.4]}}`,
 		"pandas' split.json":    `{"columns": [0, 1, 2], "index": ["a.png", "b.png"], "data": [[0.1, 0.7, 0.2], [0.5, 0.1, 0.4]]}`,
@@ -158,7 +159,8 @@ func TestParquetAndGzipAreRead(t *testing.T) {
 	var parquet, compressed bytes.Buffer
 	zip := gzip.NewWriter(&compressed)
 	_, err = zip.Write([]byte(rows))
-	if err := errors.Join(err, zip.Close(), pqarrow.WriteTable(table, &parquet, 10, nil, pqarrow.DefaultWriterProps())); err != nil {
+	err = errors.Join(err, zip.Close(), pqarrow.WriteTable(table, &parquet, 10, nil, pqarrow.DefaultWriterProps()))
+	if err != nil {
 		t.Fatal(err)
 	}
 
@@ -327,7 +329,8 @@ func TestFurtherColumnsArePassedOn(t *testing.T) {
 
 func TestMemoryDoesNotGrowWithTheRows(t *testing.T) {
 	const rows = 200_000
-	dir := write(t, map[string]string{"x.csv": "file,prediction,score\n" + strings.Repeat("a.png,cat,.5\n", rows) + "b.png,cat,1\n"})
+	content := "file,prediction,score\n" + strings.Repeat("a.png,cat,.5\n", rows) + "b.png,cat,1\n"
+	dir := write(t, map[string]string{"x.csv": content})
 	heapAt := map[string]int64{}
 	c := Classifier{Folders: animals}
 	c.Find = func(name string) string {

@@ -1,13 +1,16 @@
 // Package predictions reads what a model has made of images that have no labels: a class and a margin for each image.
 //
-//		file or folder ─▶ rows ─▶ each image's two best scores ─▶ classes
+//	file or folder ─▶ rows ─▶ each image's two best scores ─▶ classes
 //
-//	  - source.go, json.go, parquet.go: [Source], which streams the rows and finds the image of each
-//	  - value.go: the lists and objects within a cell, as JSON, Python, NumPy and PyTorch print them
-//	  - layout.go: what the columns mean
-//	  - classifier.go, ranking.go: [Classifier], which keeps a few numbers for each image
-//	  - numbering.go: the classes for which numbers stand
-//	  - detector.go: [Source.ReadDetector]
+// Its files follow those steps:
+//
+//   - source.go, json.go, parquet.go: [Source], which streams the rows and finds the image of each
+//   - value.go: the lists and objects within a cell, as JSON, Python, NumPy and PyTorch print them
+//   - layout.go: what the columns mean
+//   - classifier.go, ranking.go: [Classifier], which keeps a few numbers for each image
+//   - margins.go, numbering.go: the margins, and the classes for which numbers stand
+//   - refusals.go: what an ambiguous table lacks
+//   - detector.go: [Source.ReadDetector]
 //
 // # Failures
 //

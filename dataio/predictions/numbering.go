@@ -130,7 +130,9 @@ func (t *tally) chooseNumbering(answers map[string]spelling) (_ summary.Numberin
 	return t.chooseByLabels(possible, answers)
 }
 
-func (t *tally) chooseByLabels(possible []candidate, answers map[string]spelling) (_ summary.Numbering, orders []string, _ error) {
+func (t *tally) chooseByLabels(
+	possible []candidate, answers map[string]spelling,
+) (_ summary.Numbering, orders []string, _ error) {
 	var votes summary.Votes
 	hasLabels := false
 	for image, answer := range answers {

@@ -71,7 +71,7 @@ func (e *evaluator) readClassifier(
 	if err != nil || table.Unclear != nil {
 		return table, err
 	}
-	if table.Note != "" && e.isCheck && !slices.Contains(e.notes, "predict: "+humanize.Printable(table.Note)) {
+	if table.Note != "" && e.isCheck && classes.Predict == "" {
 		e.notef("predict: %s", humanize.Printable(table.Note))
 	}
 	classes.Findings = table.Findings
