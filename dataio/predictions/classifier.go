@@ -42,12 +42,12 @@ var ErrNoRanks = errors.New("it does not rank the classes of each image")
 // Findings are what a table has shown about the command that wrote it.
 type Findings struct {
 	// HasClasses is set once a table has named the model's classes.
-	HasClasses bool `json:",omitempty"`
+	HasClasses bool
 	// AreScoresByClass is set once a list of scores was not sorted, so that a score's position is its class.
-	AreScoresByClass bool `json:",omitempty"`
+	AreScoresByClass bool
 	// Orders name the rules by which the command may number any model's classes. Numbering has the result for one model.
-	Orders    []string       `json:",omitempty"`
-	Numbering map[int]string `json:",omitempty"`
+	Orders    []string
+	Numbering map[int]string
 }
 
 // Prediction is a classifier's result for an image.

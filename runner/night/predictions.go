@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/runner/night/files"
 	"hone/runner/night/steps"
 	"hone/runner/project"
 )
@@ -58,7 +59,7 @@ func (e *evaluator) readClassifier(
 		Empty:   classes.Empty,
 		Others:  e.fixed.classes(),
 		LabelOf: func(image string) string { return labels[image] },
-		Known:   e.results.Findings(classes, command),
+		Known:   predictions.Findings(e.results.Findings(classes, command)),
 		Further: furtherColumns(e.ws.Project),
 	}
 	// The key classes may have been added since the training. If it has other classes, it describes a later model.
@@ -74,7 +75,7 @@ func (e *evaluator) readClassifier(
 	if table.Note != "" && e.isCheck && classes.Predict == "" {
 		e.notef("predict: %s", humanize.Printable(table.Note))
 	}
-	classes.Findings = table.Findings
+	classes.Findings = files.Findings(table.Findings)
 	classes.Predict = command
 	return table, e.results.SaveClasses(model.Night.Day, classes)
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/predictions"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/runner/project"
@@ -20,8 +19,16 @@ type Classes struct {
 	// Empty are those of Trained that had no image.
 	Empty []string `json:",omitempty"`
 	// Findings are what the model's tables have shown. Predict is the digest of the command that wrote those.
-	Findings predictions.Findings `json:",omitzero"`
-	Predict  string               `json:",omitempty"`
+	Findings Findings `json:",omitzero"`
+	Predict  string   `json:",omitempty"`
+}
+
+// Findings is the stored form of [hone/dataio/predictions.Findings], whose package is slow to link.
+type Findings struct {
+	HasClasses       bool           `json:",omitempty"`
+	AreScoresByClass bool           `json:",omitempty"`
+	Orders           []string       `json:",omitempty"`
+	Numbering        map[int]string `json:",omitempty"`
 }
 
 func (r Results) classesFile(day string) string { return filepath.Join(r.Dir, classesDir, day+".json") }
@@ -50,12 +57,12 @@ func (r Results) Classes(day string) (classes Classes, err error) {
 
 // Findings returns what is known of the tables that the command with the digest predict writes for a model. Until it has
 // written one, those of the newest other model say how it numbers any model's classes.
-func (r Results) Findings(model Classes, predict string) predictions.Findings {
+func (r Results) Findings(model Classes, predict string) Findings {
 	if model.Predict == predict {
 		return model.Findings
 	}
 
-	var findings predictions.Findings
+	var findings Findings
 	for _, entry := range slices.Backward(filetree.Entries(filepath.Join(r.Dir, classesDir))) {
 		other, _ := r.Classes(strings.TrimSuffix(entry.Name(), ".json")) // a damaged file shows nothing
 		if other.Predict == predict {
