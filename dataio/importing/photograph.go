@@ -62,12 +62,12 @@ func CheckHeader(content []byte) error {
 	return explain(content, err)
 }
 
-// DecodePhotograph returns a file's pixels as they are stored, unless some part of Hone could not use the file.
+// DecodePhotograph returns the result of [imagefile.Glance], unless some part of Hone could not use the file.
 func DecodePhotograph(content []byte) (image.Image, error) {
 	if err := CheckHeader(content); err != nil {
 		return nil, err
 	}
-	decoded, err := imagefile.Decode(content, loop.MaxPixels)
+	decoded, err := imagefile.Glance(content, loop.MaxPixels)
 	if err != nil {
 		return nil, explain(content, err)
 	}

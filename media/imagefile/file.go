@@ -172,6 +172,16 @@ func Decode(content []byte, maxPixels int64) (image.Image, error) {
 	return decoded, nil
 }
 
+// Glance fails as [Decode] does, but is quicker: its image may be smaller, and grey.
+func Glance(content []byte, maxPixels int64) (image.Image, error) {
+	if f, err := Open(content, maxPixels); err == nil && f.Problem == nil {
+		if preview := fastjpeg.Preview(content); preview != nil {
+			return preview, nil
+		}
+	}
+	return Decode(content, maxPixels)
+}
+
 // expandRange corrects a lossy WebP. Its luma spans 16 to 235 and its chroma 16 to 240, but package image assumes 0 to
 // 255, as in JPEG, and would show black as dark grey.
 func expandRange(img image.Image) {

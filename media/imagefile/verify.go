@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"hone/loop"
-	"hone/media/imagefile/fastjpeg"
 )
 
 // ErrUnknownFormat means that a file does not begin like an image of any format that [Verify] knows.
@@ -76,8 +75,8 @@ func checkDecodable(content []byte) error {
 		return err
 	}
 	file, err := Open(content, math.MaxInt64)
-	if err == nil && int64(file.Width)*int64(file.Height) <= loop.MaxPixels && !fastjpeg.IsWhole(content) {
-		_, err = Decode(content, loop.MaxPixels)
+	if err == nil && int64(file.Width)*int64(file.Height) <= loop.MaxPixels {
+		_, err = Glance(content, loop.MaxPixels)
 	}
 	if errors.Is(err, ErrVariant) {
 		return nil

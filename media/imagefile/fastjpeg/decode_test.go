@@ -140,8 +140,8 @@ func randomFile(rng *rand.Rand) []byte {
 func agree(t *testing.T, content []byte) bool {
 	t.Helper()
 	got := Decode(content)
-	if hasTransform && IsWhole(content) != (got != nil) {
-		t.Fatalf("%x: IsWhole disagrees with Decode", content)
+	if hasTransform && (Preview(content) == nil) != (got == nil) {
+		t.Fatalf("%x: Preview disagrees with Decode", content)
 	}
 	if got == nil {
 		return false
@@ -185,6 +185,22 @@ func TestDamagedFilesAreDeclinedOrDecodedAsByImageJPEG(t *testing.T) {
 			content[at] ^= 1 << rng.IntN(8)
 		}
 		agree(t, content)
+	}
+}
+
+func TestAPreviewHasTheMeanOfEachBlock(t *testing.T) {
+	img := image.NewRGBA(image.Rect(0, 0, 20, 8))
+	levels := []byte{10, 130, 250}
+	for i := range img.Pix {
+		img.Pix[i] = levels[i/4%20/8]
+	}
+	var file bytes.Buffer
+	if err := jpeg.Encode(&file, img, &jpeg.Options{Quality: 100}); err != nil {
+		t.Fatal(err)
+	}
+
+	if got := Preview(file.Bytes()).Pix; !slices.Equal(got, levels) {
+		t.Errorf("got %v, want %v", got, levels)
 	}
 }
 

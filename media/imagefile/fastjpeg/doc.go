@@ -4,7 +4,7 @@
 //
 // [Decode] handles baseline files with one scan: grey, or YCbCr with the subsampling 4:4:4, 4:2:2, 4:4:0 or 4:2:0. It
 // needs AVX2. Stored fingerprints and scores depend on every bit of the pixels, so its inverse DCT has the arithmetic
-// of image/jpeg, and a test compares the two. [IsWhole] checks such a file without computing its pixels.
+// of image/jpeg, and a test compares the two. [Preview] reads such a file without that transform.
 //
 // # Failures
 //

@@ -81,14 +81,21 @@ func Decode(content []byte) image.Image {
 	return img
 }
 
-// IsWhole reports whether [Decode] would accept a file on a processor with AVX2. It computes no pixels, and so takes
-// less than half of the time.
-func IsWhole(content []byte) bool {
+// Preview returns the mean brightness of each block of 8 x 8 pixels, in half of the time of [Decode]. It declines the
+// same files, but needs no AVX2.
+func Preview(content []byte) *image.Gray {
 	d := decoders.Get().(*decoder)
 	defer d.release()
 
 	scan, ok := d.readHeader(content)
-	return ok && d.readScan(scan, d.skipMCU)
+	if !ok {
+		return nil
+	}
+	preview := image.NewGray(image.Rect(0, 0, (d.width+7)/8, (d.height+7)/8))
+	if !d.readScan(scan, func(column, row int) bool { return d.previewMCU(preview, column, row) }) {
+		return nil
+	}
+	return preview
 }
 
 func (d *decoder) release() {

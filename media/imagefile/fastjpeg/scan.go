@@ -3,6 +3,8 @@ package fastjpeg
 import (
 	"bytes"
 	"encoding/binary"
+	"image"
+	"image/color"
 )
 
 const blockSize = 64
@@ -107,12 +109,17 @@ func (d *decoder) decodeMCU(column, row int) bool {
 	return true
 }
 
-func (d *decoder) skipMCU(_, _ int) bool {
+func (d *decoder) previewMCU(preview *image.Gray, column, row int) bool {
 	for i := range d.components {
 		c := &d.components[i]
-		for range c.across * c.down {
-			if !d.skipBlock(c) || d.unread() < 0 {
-				return false
+		for y := row * c.down; y < (row+1)*c.down; y++ {
+			for x := column * c.across; x < (column+1)*c.across; x++ {
+				if !d.skipBlock(c) || d.unread() < 0 {
+					return false
+				}
+				if i == 0 { // the first coefficient is 8 times the mean's distance from 128
+					preview.SetGray(x, y, color.Gray{Y: uint8(min(max((c.lastDC*c.steps[0]+4)>>3+128, 0), 255))})
+				}
 			}
 		}
 	}
@@ -165,7 +172,7 @@ func (d *decoder) readBlock(c *component) bool {
 	return true
 }
 
-// skipBlock is readBlock without the coefficients. The load of one symbol also has the next one's code, whose lookup
+// skipBlock is readBlock for only the first coefficient. The load of one symbol also has the next one's code, whose lookup
 // therefore need not wait for the next load.
 func (d *decoder) skipBlock(c *component) bool {
 	next := d.peek(d.position)
@@ -176,6 +183,7 @@ func (d *decoder) skipBlock(c *component) bool {
 	if e == 0 || e.zeros() != 0 {
 		return false
 	}
+	c.lastDC += valueOf(e, next)
 
 	position := d.position
 	ac := c.ac
