@@ -61,6 +61,28 @@ func (r *reading) readDetections() (*summary.Summary, error) {
 	if r.GroundTruth == "" {
 		return nil, errors.New("it has COCO's results, which need the true boxes: " + r.groundTruthRemedy())
 	}
+	truth, err := r.openBoxes()
+	if err != nil {
+		return nil, err
+	}
+
+	detections, namesFiles, err := r.decodeDetections(truth)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkBoxFormat(truth, detections); err != nil {
+		return nil, err
+	}
+	if err := r.nameCategories(truth, detections, namesFiles); err != nil {
+		return nil, err
+	}
+
+	kind := fmt.Sprintf("COCO's results on the %d images of %s", len(truth.Examples), r.GroundTruth)
+	return r.reader.ReadFigures(kind, groundtruth.Figures, truth.AveragePrecision(detections))
+}
+
+// openBoxes reads the ground truth.
+func (r *reading) openBoxes() (*groundtruth.Set, error) {
 	source := r.GroundTruth
 	if r.Training != nil {
 		source = cmp.Or(r.Training.ConvertedTruth, source)
@@ -82,20 +104,7 @@ func (r *reading) readDetections() (*summary.Summary, error) {
 			example.Objects[i].Class = classes.Spell(example.Objects[i].Class)
 		}
 	}
-
-	detections, namesFiles, err := r.decodeDetections(truth)
-	if err != nil {
-		return nil, err
-	}
-	if err := checkBoxFormat(truth, detections); err != nil {
-		return nil, err
-	}
-	if err := r.nameCategories(truth, detections, namesFiles); err != nil {
-		return nil, err
-	}
-
-	kind := fmt.Sprintf("COCO's results on the %d images of %s", len(truth.Examples), r.GroundTruth)
-	return r.reader.ReadFigures(kind, groundtruth.Figures, truth.AveragePrecision(detections))
+	return truth, nil
 }
 
 // decodeDetections reads the file. A detection's class is still the ID of its category.
@@ -248,19 +257,27 @@ func (r *reading) nameCategories(truth *groundtruth.Set, detections []groundtrut
 	}
 	classes.IsStated = true // an ID is never the name of a class
 
-	var votes summary.Votes
-	for object, i := range truth.BestDetections(detections) {
-		votes.Add(detections[i].Class, object.Class)
-	}
-	ids := lists.SortedKeys(lists.Set(lists.Map(detections, func(d groundtruth.Detection) string { return d.Class })))
+	ids := detectedClasses(detections)
 	if classes.AreNumbers(ids) && !classes.CanNumber(ids) {
 		return fmt.Errorf("its category_id values (%s) are not those of %s. %s",
 			strings.Join(lists.Head(ids, 12), ", "), r.GroundTruth, strings.TrimSuffix(r.reader.ClassesRemedy(), "."))
 	}
+	r.resolveDetected(truth, detections)
+	return nil
+}
 
-	meanings := r.reader.ResolveClasses(ids, votes, &r.results.Remarks)
+func detectedClasses(detections []groundtruth.Detection) []string {
+	return lists.SortedKeys(lists.Set(lists.Map(detections, func(d groundtruth.Detection) string { return d.Class })))
+}
+
+// resolveDetected replaces each detection's name or number by its class.
+func (r *reading) resolveDetected(truth *groundtruth.Set, detections []groundtruth.Detection) {
+	var votes summary.Votes
+	for object, i := range truth.BestDetections(detections) {
+		votes.Add(detections[i].Class, object.Class)
+	}
+	meanings := r.reader.ResolveClasses(detectedClasses(detections), votes, &r.results.Remarks)
 	for i := range detections {
 		detections[i].Class = meanings[detections[i].Class]
 	}
-	return nil
 }

@@ -42,7 +42,21 @@ func TestCOCOResultsGiveTheAPOfEachClass(t *testing.T) {
 	onCOCO := func(content, want, says string) trial {
 		return trial{file: "p.json", content: content, metric: "map", format: "coco", truth: coco, want: want, says: says}
 	}
+	// asTable has the same detections.
+	asTable := func(headings, bolt, screw, want, says string) trial {
+		rows := lists.Tabulate(12, func(i int) string {
+			return fmt.Sprintf("/copy/%03[1]d.png,%[2]s,0.9,20,20,30,30\n/copy/%03[1]d.png,%[3]s,0.8,60,60,69,68\n", i+1, bolt, screw)
+		})
+		content := headings + ",xmin,ymin,xmax,ymax\n" + strings.Join(rows, "") + "001.png,,,,,,\n"
+		return trial{file: "p.csv", content: content, metric: "map", format: "yolo", truth: yolo, want: want, says: says}
+	}
+	withSizes := asTable("file,prediction,confidence", "bolt", "screw", "", "right and bottom")
+	withSizes.content = replaced(withSizes.content, "30,30", "10,10")
+
 	runTrials(t, map[string]trial{
+		"a table with names":       asTable("file,prediction,confidence", "Bolt", "screw", want, "on the 12 images"),
+		"a table with numbers":     asTable("image,class,score", "0", "2", want, "0 is bolt"),
+		"a table with sizes":       withSizes,
 		"with the IDs of the file": onCOCO(results(7, 3), want, "on the 12 images"),
 		"with positions as IDs":    onCOCO(results(1, 0), want, "0 is screw"),
 		"without a detection":      onCOCO("[]", "bolt=0 screw=0", ""),

@@ -198,6 +198,9 @@ func (r *reading) read(ctx context.Context) error {
 	if openErr == nil {
 		defer table.Close()
 	}
+	if holdsOutcomes && openErr == nil && r.hasBoxes(table) {
+		return r.writeSummary(r.readBoxTable(ctx, table))
+	}
 	if holdsOutcomes && openErr == nil && r.hasPoints(table) {
 		return r.wrap(r.readPointTable(ctx, table))
 	}
