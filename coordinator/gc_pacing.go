@@ -10,18 +10,21 @@ import (
 	"hone/internal/wait"
 )
 
-// The heap may accumulate garbageWindow's worth of allocations, up to maxGarbageBytes bytes or the live heap size,
-// whichever is greater.
+// The heap may accumulate garbageWindow's worth of allocations, up to a limit or the live heap size, whichever is greater.
+const garbageWindow = 10 * time.Second
+
+// The limits on that garbage, in bytes. A project's own server shares its process with a run or a night, where each
+// decoded photograph is several megabytes of garbage.
 const (
-	garbageWindow   = 10 * time.Second
-	maxGarbageBytes = 64 << 20
+	ServerGarbage  = 64 << 20
+	ProjectGarbage = 256 << 20
 )
 
 // TuneGC tunes Go's garbage collector to the allocation rate until ctx ends, unless GOGC is set. It is meant for
 // a process that is mainly a coordinator. A busy one allocates quickly on a small live heap: by default the collector
 // would run several times a second, each time shrinking the stacks of thousands of worker goroutines, which grow again
 // with the next frame. An idle one would keep as much headroom as it has live heap.
-func TuneGC(ctx context.Context) error {
+func TuneGC(ctx context.Context, maxGarbageBytes uint64) error {
 	if os.Getenv("GOGC") != "" {
 		<-ctx.Done()
 		return nil

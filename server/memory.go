@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/analytics"
+	"hone/coordinator"
 	"hone/ingest"
 	"hone/server/httpapi"
 )
@@ -64,6 +65,13 @@ func (b budget) limitHeap() {
 	if debug.SetMemoryLimit(-1) == math.MaxInt64 { // -1 only reads the limit, which is MaxInt64 if none is set
 		debug.SetMemoryLimit(b.shared / 2)
 	}
+}
+
+func maxGarbage(o *Options) uint64 {
+	if o.Project {
+		return coordinator.ProjectGarbage
+	}
+	return coordinator.ServerGarbage
 }
 
 // allowedMemory returns the memory available to this process: the machine's total, or the lowest limit of its

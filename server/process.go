@@ -362,7 +362,7 @@ func (p *process) serve(
 		webhooks.Run,
 		judge.Run,
 		monitor.Run,
-		coordinator.TuneGC,
+		func(ctx context.Context) error { return coordinator.TuneGC(ctx, maxGarbage(o)) },
 		intake.Run,
 		hub.Run,
 		func(ctx context.Context) error {

@@ -134,7 +134,7 @@ func coreNode(c *cli.Context) error {
 
 	group, ctx := errgroup.WithContext(c.Context)
 	server := &http.Server{Handler: httpapi.RouteToLeader(coord, nil, mux)}
-	group.Go(func() error { return coordinator.TuneGC(ctx) })
+	group.Go(func() error { return coordinator.TuneGC(ctx, coordinator.ServerGarbage) })
 	group.Go(func() error { return hub.Run(ctx) })
 	group.Go(func() error { return coord.Run(ctx) })
 	group.Go(func() error {
