@@ -106,7 +106,11 @@ func lacksEndMarker(file []byte) bool {
 	for at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda && file[at+1] != 0xff {
 		at += 2 + int(binary.BigEndian.Uint16(file[at+2:]))
 	}
-	return at > len(file) || !bytes.Contains(file[at:], []byte("\xff\xd9"))
+	if at > len(file) {
+		return true
+	}
+	end := []byte{0xff, markerEnd}
+	return !bytes.HasSuffix(file[at:], end) && !bytes.Contains(file[at:], end) // few files need the search
 }
 
 // unsupported reports whether a decoder rejected a valid feature of its format, as opposed to a damaged file.
