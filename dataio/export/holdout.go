@@ -42,10 +42,16 @@ func (f *Folder) holdOut() error {
 	}
 
 	f.HeldOut = 0
+	images := map[string]int{} // by folder
 	for _, example := range f.chooseHeldOut() {
-		if err := f.moveToValidation(example); err != nil {
+		dir := filepath.Dir(example.Files[0])
+		if images[dir] == 0 {
+			images[dir] = len(filetree.Entries(dir))
+		}
+		if err := f.moveToValidation(example, images[dir] == 1 /* isLast */); err != nil {
 			return err
 		}
+		images[dir]--
 	}
 	if f.Format == imageFolder {
 		return nil
@@ -79,7 +85,7 @@ func (f *Folder) chooseHeldOut() (chosen []Example) {
 }
 
 // moveToValidation moves a sample's image, and its YOLO labels, to the same place within val.
-func (f *Folder) moveToValidation(example Example) error {
+func (f *Folder) moveToValidation(example Example, isLast bool) error {
 	image := example.Files[0]
 	root := f.classDir("")
 	files := []string{image}
@@ -91,7 +97,7 @@ func (f *Folder) moveToValidation(example Example) error {
 
 	// A reader of class folders fails on an empty one, so a class's only sample is in both splits.
 	place := os.Rename
-	if len(filetree.Entries(filepath.Dir(image))) == 1 {
+	if isLast {
 		place = filetree.Copy
 	} else {
 		f.HeldOut++
