@@ -137,7 +137,7 @@ func (x *inspection) objects(ctx context.Context, real *description.Reference) (
 	if err != nil {
 		return nil, err
 	}
-	values, err := x.c.options.Inspector.ScoreObjects(ctx, real, recent.set)
+	values, err := x.c.options.Inspector.ScoreObjects(ctx, x.space, real, recent.set)
 	if err != nil || values == nil {
 		return nil, err
 	}

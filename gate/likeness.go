@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"image"
 	"iter"
 
 	"hone/internal/invalid"
@@ -81,30 +82,36 @@ func (g likeness) Judge(_ context.Context, s *Sample) (ok bool, reason string, _
 		return false, err.Error(), nil, nil //nolint:nilerr // a missing or broken image is a verdict
 	}
 
-	if !isLikelyCompared(s) {
-		return true, "", nil, nil
-	}
-
-	// The framing is known once this server has decided a tilt in the space. A gate machine never does.
-	if framing := s.judge.stage.inspector.LatestFraming(s.Space); framing != nil {
-		if m, _ := annotation.MainImage(s.Members); fastpng.HasSignature(m.Bytes) {
-			img = imagefile.Upright(img, m.Bytes) // mainImage has turned the other formats
-		}
-		s.judge.stage.inspector.Remember(s.Digest, img, *framing)
+	if s.judge != nil && s.Name.Domain == sample.Train {
+		describeForTilt(s, img)
 	}
 	return true, "", nil, nil
 }
 
-// maxDescribedRound is the size of the largest round whose samples the gate describes. The tilt compares about 1,500
-// samples, so for a larger round it costs less to decode those again.
-const maxDescribedRound = 4000
+// The sizes of the largest rounds whose views and objects the gate describes. The tilt compares about 1,500 samples, and
+// the objects of 1,000, so for a larger round it costs less to decode those again.
+const (
+	maxDescribedRound = 4000
+	maxObjectsRound   = 1200
+)
 
-// isLikelyCompared reports whether a sample is a training sample of a small round.
-func isLikelyCompared(s *Sample) bool {
-	if s.judge == nil || s.Name.Domain != sample.Train {
-		return false
+// describeForTilt describes a training sample as the space's last tilt has. A gate machine knows of no tilt.
+func describeForTilt(s *Sample, img image.Image) {
+	inspector := &s.judge.stage.inspector
+	quota := s.judge.definition.Round.Quota(sample.Train)
+	if quota > maxDescribedRound {
+		return
 	}
-	return s.judge.definition.Round.Quota(sample.Train) <= maxDescribedRound
+
+	if m, _ := annotation.MainImage(s.Members); fastpng.HasSignature(m.Bytes) {
+		img = imagefile.Upright(img, m.Bytes) // mainImage has turned the other formats
+	}
+	if framing := inspector.LatestFraming(s.Space); framing != nil {
+		inspector.Remember(s.Digest, img, *framing)
+	}
+	if quota <= maxObjectsRound {
+		inspector.RememberObjects(s.Space, s.Digest, s.Members, img)
+	}
 }
 
 // steeringSamples thins the reference to about limit images, by digest, and yields those that are not held out.

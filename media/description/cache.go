@@ -28,26 +28,27 @@ type key struct {
 type kind int
 
 const (
-	kindWhite       kind = iota // White
-	kindViews                   // Views has those of the whole image, unless that is unreadable
-	kindSummary                 // Summary
-	kindObjectClass             // Summary.Class
-	kindObjects                 // Objects
-	kindFraming                 // Side and Tile of a space's latest comparison
-	kindFrame                   // Frame, unless the image is unreadable
-	kindParts                   // Views has those of the first parts of a photograph, which has room for Parts
+	kindWhite        kind = iota // White
+	kindViews                    // Views has those of the whole image, unless that is unreadable
+	kindSummary                  // Summary
+	kindObjectClass              // Summary.Class
+	kindObjects                  // Objects
+	kindFraming                  // Side and Tile of a space's latest comparison
+	kindObjectPixels             // Pixels of a space's latest comparison of objects
+	kindFrame                    // Frame, unless the image is unreadable
+	kindParts                    // Views has those of the first parts of a photograph, which has room for Parts
 )
 
 // isArchived is false for the results of a camera's photographs, which the next night does not need.
 func (k kind) isArchived() bool { return k != kindFrame && k != kindParts }
 
 type result struct {
-	White, Side, Parts int
-	Tile               image.Point
-	Views              []*neighbours.Views
-	Summary            annotation.Summary
-	Objects            []objects.Object
-	Frame              *frame
+	White, Side, Parts, Pixels int
+	Tile                       image.Point
+	Views                      []*neighbours.Views
+	Summary                    annotation.Summary
+	Objects                    []objects.Object
+	Frame                      *frame
 }
 
 // bytes estimates the memory of a cached result.
@@ -90,9 +91,7 @@ func (d *Describer) peek(k key) (_ result, isFound bool) {
 	return d.Archive.get(k)
 }
 
-func framingKey(s *loop.Space) key {
-	return key{Digest: sha256.Sum256([]byte(s.Name)), Kind: kindFraming}
-}
+func spaceKey(s *loop.Space, k kind) key { return key{Digest: sha256.Sum256([]byte(s.Name)), Kind: k} }
 
 // LatestFraming returns the framing of the latest comparison in a space, or nil. The next one will probably have the same,
 // so whoever decodes an image can describe it at once.
@@ -100,7 +99,7 @@ func (d *Describer) LatestFraming(s *loop.Space) *neighbours.Framing {
 	if s == nil {
 		return nil
 	}
-	latest, isFound := d.peek(framingKey(s))
+	latest, isFound := d.peek(spaceKey(s, kindFraming))
 	if !isFound {
 		return nil
 	}
@@ -112,6 +111,6 @@ func (d *Describer) LatestFraming(s *loop.Space) *neighbours.Framing {
 
 func (d *Describer) noteFraming(s *loop.Space, f neighbours.Framing) {
 	if s != nil {
-		d.store(framingKey(s), result{Side: f.Side(), Tile: f.Tile})
+		d.store(spaceKey(s, kindFraming), result{Side: f.Side(), Tile: f.Tile})
 	}
 }

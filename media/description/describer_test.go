@@ -105,6 +105,27 @@ func TestRememberedViewsEqualThoseFromTheBytes(t *testing.T) {
 	}
 }
 
+func TestRememberedObjectsEqualThoseFromTheBytes(t *testing.T) {
+	const pixels = 24 * 24
+	s := &store{t: t}
+	space := &loop.Space{Name: "parts"}
+	sample := s.sample(32, 8, loop.Member{Ext: "boxes.json", Bytes: []byte(`[{"class": "a", "box": [2, 2, 20, 20]}]`)})
+	set := Listed([]Sample{sample})
+	want, _ := new(Describer).objects(t.Context(), set, objectsPerSample, pixels)
+
+	d := new(Describer)
+	d.store(spaceKey(space, kindObjectPixels), result{Pixels: pixels})
+	members, _ := sample.Read()
+	d.Remember(sample.Digest, Image(members), framing)
+	d.RememberObjects(space, sample.Digest, members, Image(members))
+	s.reads.Store(0)
+
+	got, err := d.objects(t.Context(), set, objectsPerSample, pixels)
+	if err != nil || len(got[0]) != 1 || !reflect.DeepEqual(got, want) || s.reads.Load() > 0 {
+		t.Errorf("got %v after %d reads, want %v: %v", got, s.reads.Load(), want, err)
+	}
+}
+
 func TestLaterRoundsReadNoSampleOrRealImageAgain(t *testing.T) {
 	s := &store{t: t}
 	real := s.set(10, 64) // large enough for a choice of tiles

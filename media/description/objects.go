@@ -3,11 +3,13 @@ package description
 import (
 	"cmp"
 	"context"
+	"image"
 	"slices"
 
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
+	"hone/media/imagefile"
 	"hone/media/quality/objects"
 )
 
@@ -19,7 +21,7 @@ const (
 )
 
 // ScoreObjects is [objects.Scores] for samples and the labelled photographs of a reference, which must have some.
-func (in *Inspector) ScoreObjects(ctx context.Context, reference *Reference, samples Set) ([]float64, error) {
+func (in *Inspector) ScoreObjects(ctx context.Context, s *loop.Space, reference *Reference, samples Set) ([]float64, error) {
 	// Both sides are compared at the lower resolution, because enlarged objects would look blurred.
 	sampleSize, sampleErr := samples.medianSize()
 	realSize, realErr := reference.Labelled(ctx).medianSize()
@@ -27,6 +29,7 @@ func (in *Inspector) ScoreObjects(ctx context.Context, reference *Reference, sam
 		return nil, err
 	}
 	pixels := min(sampleSize.X*sampleSize.Y, realSize.X*realSize.Y, maxComparedPixels)
+	in.store(spaceKey(s, kindObjectPixels), result{Pixels: pixels})
 
 	real, err := reference.describeObjects(ctx, &in.Describer, pixels)
 	if err != nil {
@@ -70,22 +73,39 @@ func (d *Describer) objects(ctx context.Context, set Set, limit, pixels int) ([]
 	}
 
 	describe := func(members []loop.Member) result {
-		located, _ := annotation.Locate(members)
-		if located == nil {
-			return result{}
-		}
-		img := stretchedImage(members, white)
-		if img == nil {
-			return result{}
-		}
-
-		chosen := objects.Subset(located, limit, func(o annotation.Object) string { return o.Class })
-		described := lists.Map(chosen, func(o annotation.Object) objects.Object { return objects.Describe(img, o, pixels) })
-		return result{Objects: described}
+		return objectsOf(members, func() image.Image { return stretchedImage(members, white) }, limit, pixels)
 	}
 	return mapSet(ctx, d.Workers, set, func(_ int, sample Sample) ([]objects.Object, error) {
-		k := key{Digest: sample.Digest, Kind: kindObjects, White: white, Pixels: pixels, Limit: limit}
-		r, err := d.cached(ctx, k, sample, describe)
+		r, err := d.cached(ctx, objectsKey(sample.Digest, white, limit, pixels), sample, describe)
 		return r.Objects, err
 	})
+}
+
+// RememberObjects caches the objects in a sample's upright image, if the space's latest comparison was of objects.
+func (d *Describer) RememberObjects(s *loop.Space, digest loop.Digest, members []loop.Member, img image.Image) {
+	latest, isFound := d.peek(spaceKey(s, kindObjectPixels))
+	if !isFound || imagefile.WhiteOf(img) != 0 { // the stretch of a 16-bit image depends on its whole set
+		return
+	}
+	described := objectsOf(members, func() image.Image { return img }, objectsPerSample, latest.Pixels)
+	d.store(objectsKey(digest, 0, objectsPerSample, latest.Pixels), described)
+}
+
+func objectsKey(digest loop.Digest, white, limit, pixels int) key {
+	return key{Digest: digest, Kind: kindObjects, White: white, Limit: limit, Pixels: pixels}
+}
+
+// objectsOf calls decode only if the sample has objects.
+func objectsOf(members []loop.Member, decode func() image.Image, limit, pixels int) result {
+	located, _ := annotation.Locate(members)
+	if located == nil {
+		return result{}
+	}
+	img := decode()
+	if img == nil {
+		return result{}
+	}
+
+	chosen := objects.Subset(located, limit, func(o annotation.Object) string { return o.Class })
+	return result{Objects: lists.Map(chosen, func(o annotation.Object) objects.Object { return objects.Describe(img, o, pixels) })}
 }
