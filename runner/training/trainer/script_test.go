@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,8 +13,7 @@ func TestEachRestartKeepsTheEarlierResults(t *testing.T) {
 	foldertest.EnterEmptyProject(t)
 	for range 2 {
 		foldertest.Edit(t, "c/round-1/last.pt")
-		_, err := setAside("c/round-1")
-		foldertest.Must(t, err)
+		foldertest.Must(t, (&Runner{Stderr: io.Discard}).ClearResults("c", "c/round-1"))
 	}
 
 	kept, _ := filepath.Glob("c/*/last.pt")
