@@ -144,7 +144,8 @@ func TestADateComesFromAPathOnlyWhereItIsCertain(t *testing.T) {
 			"2025-06-14/2025-06-14_1.png", "2025-06-14/19700101_1.png",
 		},
 		ownDay: {
-			"14-06-2025_06.15.00.png", "14_06_2025_06_15_00.png", "06-14-2025/06/15/1.png", "14062025_0615.png", "14Jun2025_06.15.png",
+			"14-06-2025_06.15.00.png", "14_06_2025_06_15_00.png", "06-14-2025/06/15/1.png", "14062025_0615.png",
+			"14Jun2025_06.15.png",
 			"south_2025-06-14/1.png", "2025-06-14/IMG_20250613.png", "1749888000000.png", "frame_20251399.png",
 			"2099-01-01/1.png", "1970-01-01/1.png", "IMG_20000101_0001.png",
 		},
@@ -240,7 +241,8 @@ func TestNoFileStopsANightOrIsLostInSilence(t *testing.T) {
 	binary.LittleEndian.PutUint32(large[18:], 8160)
 	binary.LittleEndian.PutUint32(large[22:], 6144)
 	writeFiles(t, c.Dir, map[string]string{
-		"large.bmp": string(large), "empty.jpg": "", "text.jpg": "<html>", "heic.jpg": "\x00\x00\x00\x08ftyp\x00\x00\x00\x09mdatx",
+		"large.bmp": string(large), "empty.jpg": "", "text.jpg": "<html>",
+		"heic.jpg": "\x00\x00\x00\x08ftyp\x00\x00\x00\x09mdatx",
 	})
 	c.check(syscall.Mkfifo(c.path("live.jpg"), 0o644))
 	c.touch(day, "large.bmp", "empty.jpg", "text.jpg", "heic.jpg", "live.jpg")

@@ -73,7 +73,8 @@ func (c *camera) Import(ctx context.Context, day string, isRequired bool) error 
 		return err
 	}
 	if latest.Version == 0 && isRequired {
-		return c.ws.KeyErrorf("nightly: photographs: %s has no photographs up to %s.%s", folder.Dir, day, humanize.Optional(" %s", said))
+		return c.ws.KeyErrorf("nightly: photographs: %s has no photographs up to %s.%s", folder.Dir, day,
+			humanize.Optional(" %s", said))
 	}
 	return intake.MarkSeen()
 }

@@ -119,7 +119,8 @@ func TestAStoredAnswerForAnUndecodableFileStopsNoNight(t *testing.T) {
 	const dataset = "c-nightly-photographs"
 	p.hone(cmdutil.ExitOK, "import", dir, "--space", "c-nightly", "--name", dataset)
 	question := api.LabelQuestion{Name: "old", Dataset: dataset, Version: 2}
-	request, err := client.RequestLabels(t.Context(), "c-nightly", api.NewLabelRequest{LabelQuestion: question, Examples: []string{"large"}})
+	wanted := api.NewLabelRequest{LabelQuestion: question, Examples: []string{"large"}}
+	request, err := client.RequestLabels(t.Context(), "c-nightly", wanted)
 	noError(t, err)
 	labels := []api.Label{{Example: request.Examples[0].Example, Class: "a"}}
 	_, err = client.RecordLabels(t.Context(), "c-nightly", api.Labels{Labels: labels, Author: "ann"})

@@ -95,7 +95,8 @@ func (a *Account) Describe(dir string) (notes, warnings []string) {
 		notef("Left out %s from before %s, such as %s.", humanize.Count(c.Count, "photograph"), a.FirstDay, c.Files[0])
 	}
 	if c := a.Later; c.Count > 0 {
-		notef("The folder has %s from after %s, such as %s, for a later night.", humanize.Count(c.Count, "file"), a.Day, c.Files[0])
+		notef("The folder has %s from after %s, such as %s, for a later night.",
+			humanize.Count(c.Count, "file"), a.Day, c.Files[0])
 	}
 
 	for _, o := range lists.Head(a.LeftOut, maxReasons) {
@@ -107,12 +108,14 @@ func (a *Account) Describe(dir string) (notes, warnings []string) {
 		if o.IsFault {
 			warnings = append(warnings, text)
 		} else {
-			notes = append(notes, text+humanize.Optional(" To use such files, %s", importing.Conversion(filepath.Join(dir, o.Files[0]))))
+			conversion := importing.Conversion(filepath.Join(dir, o.Files[0]))
+			notes = append(notes, text+humanize.Optional(" To use such files, %s", conversion))
 		}
 	}
 	if further := a.LeftOut[min(maxReasons, len(a.LeftOut)):]; len(further) > 0 {
 		count := lists.SumOf(further, func(o Omission) int { return o.Count })
-		warnings = append(warnings, fmt.Sprintf("Left out %s for other reasons, which --output json lists.", humanize.Count(count, "file")))
+		warnings = append(warnings, fmt.Sprintf("Left out %s for other reasons, which --output json lists.",
+			humanize.Count(count, "file")))
 	}
 	return notes, warnings
 }
