@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 
 	"hone/coordinator/replica"
-	"hone/coordinator/state"
 	"hone/internal/wait"
 	"hone/media/description"
 	"hone/server/buildinfo"
@@ -34,21 +33,4 @@ func newArchive(o *Options) *description.Archive {
 		return nil
 	}
 	return &description.Archive{Dir: filepath.Join(o.Dir, "descriptions"), Build: buildinfo.Version()}
-}
-
-// countErasures counts a purged one twice. It omits deleted dataset versions, because one expires each night.
-func countErasures(node *replica.Node) (count int) {
-	node.View(func(s *state.State) {
-		all, purged := s.Deletions()
-		for i := range all {
-			if !all[i].IsErasure() && all[i].Kind != state.DeleteCampaign {
-				continue
-			}
-			count++
-			if all[i].Purged(purged) {
-				count++
-			}
-		}
-	})
-	return count
 }

@@ -43,6 +43,23 @@ func localDeletions(node *replica.Node) func(context.Context) ([]api.Deletion, e
 	}
 }
 
+// countErasures counts a purged one twice. It omits deleted dataset versions, because one expires each night.
+func countErasures(node *replica.Node) (count int) {
+	node.View(func(s *state.State) {
+		all, purged := s.Deletions()
+		for i := range all {
+			if !all[i].IsErasure() && all[i].Kind != state.DeleteCampaign {
+				continue
+			}
+			count++
+			if all[i].Purged(purged) {
+				count++
+			}
+		}
+	})
+	return count
+}
+
 // followDeletions polls the list of deletions, and removes this process's copies of deleted data (C35). A deletion first
 // hides the data; later, the garbage collector on one node purges it, which removes the bytes from the lake.
 //
