@@ -33,6 +33,8 @@ type Night struct {
 	State  string `json:"state" enum:"running,failed,promoted,refused,waiting" doc:"waiting: a person must promote the model"`
 	Reason string `json:"reason,omitempty" doc:"Why the night has that state, as a clause"`
 	Edit   string `json:"edit,omitempty" doc:"A file of the project that has changed since the previous night"`
+	// UnknownModel outranks the history's own model in production, until a person promotes one.
+	UnknownModel string `json:"unknown_model,omitempty" doc:"The folder of the model in production, if the history lacks that model"`
 	// Replays is part of the model's version, because the results of an earlier model stay sealed.
 	Replays int `json:"replays,omitempty" minimum:"0" doc:"How often a person has had the night played again after its decision"`
 

@@ -256,6 +256,9 @@ func TestNoFileStopsANightOrIsLostInSilence(t *testing.T) {
 	if len(taken) != 4 || !slices.Contains(taken, "south/1.png") || !slices.Contains(taken, "a/1.png") {
 		t.Errorf("the night takes %q", taken)
 	}
+	if !slices.ContainsFunc(taken, func(name string) bool { return strings.HasPrefix(name, "caf?/1.png~") }) {
+		t.Errorf("no name of %q keeps the folder that is not UTF-8", taken)
+	}
 	want := map[string]string{
 		"large.bmp": "over 33 megapixels", "empty.jpg": "is empty", "text.jpg": "is not an image", "heic.jpg": "another format",
 		"live.jpg": "not a regular file", "up": "above", "dead": "dead link", "1.png.filepart": "transfer", "phone.heic": "HEIC",
@@ -323,6 +326,7 @@ func TestAFolderNamesASite(t *testing.T) {
 		"plant/line1/20250601/08": "plant/line1", "north/ok": "north", "north_2025-06-01": "north", "14-06-2025/north": "north",
 		"7/2025-06-01": "7", "2025-06-01/101": "101", "192.168.1.20/2025-06-01": "192.168.1.20", "mayfield": "mayfield",
 		"2025-06-01": "", "2025-06-01/08": "", "14.06.2025": "", "2025/June/1": "", "2025-06-01_08-15-00": "", ".": "",
+		"south/date=2025-06-01": "south", "Jun 1, 2025": "", "site=south/2025-06-01": "site=south",
 	} {
 		c := newTestCamera(t)
 		c.write("2025-06-01", dir+"/1.png")

@@ -76,13 +76,8 @@ func (e *evaluator) OnFixedSet(ctx context.Context, model steps.Model, edition i
 func (e *evaluator) Predict(
 	ctx context.Context, model steps.Model, photographs plan.Log,
 ) (map[*plan.Photograph]plan.Prediction, error) {
-	dir := filepath.Join(e.stateDir, "to-predict")
-	defer filetree.RemoveAll(dir) //nolint:errcheck // the next call removes what is left
-	if err := files.Link(dir, photographs); err != nil {
-		return nil, err
-	}
-	path, err := predict(ctx, e.session, model.Night, dir)
-	if err != nil {
+	path, photographs, err := e.predictReadable(ctx, model.Night, photographs)
+	if err != nil || len(photographs) == 0 {
 		return nil, err
 	}
 

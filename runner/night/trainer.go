@@ -70,18 +70,10 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 	if t.fixed.examples != nil {
 		call.MeasuredSet = t.fixed.name
 	}
-	startedFrom := ""
-	if order.Production != nil && placeholder.Parse(t.ws.Train).Passes("production") {
-		lent := filepath.Join(filepath.Dir(dir), "start")
-		defer filetree.RemoveAll(lent) //nolint:errcheck // the next night replaces what is left
-		call.Production, err = t.results.Lend(order.Production, lent)
-		if err != nil {
-			t.ws.Warnf("{production} is empty tonight: %v.", err)
-			call.Production = ""
-		} else {
-			startedFrom = order.Production.Model.Name
-		}
-	}
+	lent := filepath.Join(filepath.Dir(dir), "start")
+	defer filetree.RemoveAll(lent) //nolint:errcheck // the next night replaces what is left
+	var startedFrom string
+	call.Production, startedFrom = t.lendProduction(order, lent)
 
 	var guesses []export.Guess
 	var teacherErr error // the trainer would report it as an error of the export
@@ -115,6 +107,25 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 		return run()
 	}
 	return t.withOutputs(dir, run)
+}
+
+// lendProduction copies the model in production into a folder, if the training asks for it. It returns {production}, and the
+// model's name if the history has it.
+func (t *training) lendProduction(order *steps.Training, dir string) (path, name string) {
+	var err error
+	switch {
+	case !placeholder.Parse(t.ws.Train).Passes("production"):
+	case order.Night.UnknownModel != "":
+		path, err = t.results.LendUnknown(t.ws.Nightly.Model, dir)
+	case order.Production != nil:
+		name = order.Production.Model.Name
+		path, err = t.results.Lend(order.Production, dir)
+	}
+	if err != nil {
+		t.ws.Warnf("{production} is empty tonight: %v.", err)
+		return "", ""
+	}
+	return path, name
 }
 
 // withOutputs runs commands whose files are no edits. It keeps the user's files that they move into dir (C42).

@@ -17,6 +17,12 @@ import (
 	"hone/tests/long"
 )
 
+// warmStart continues nightTrainer for a training that gets {production}.
+const warmStart = `if is_training and sys.argv[4]:
+    (results / "start").write_text(Path(sys.argv[4]).read_text())
+    Path(sys.argv[4]).write_text("overwritten by the trainer")
+`
+
 // The trainer stands in for the person on call, so that the commands certainly meet the night.
 func TestARollbackWorksWhileANightTrainsC51(t *testing.T) {
 	long.Medium(t)
@@ -52,6 +58,8 @@ func TestALoopThatHasLostItsHistoryKeepsProductionC51(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newNightProject(t, "photographs: camera, on_promotion: 'cp {model} uploaded'")
+			p.editSettings("train {data} {results}", "train {data} {results} {production}")
+			writeProjectFile(t, p.dir, "train.py", nightTrainer+warmStart)
 			p.photograph("camera/"+dayOfNight(1), 30, false)
 			p.play(1, "first", api.NightPromoted, "first")
 			lose(p)
@@ -60,7 +68,11 @@ func TestALoopThatHasLostItsHistoryKeepsProductionC51(t *testing.T) {
 			_, stderr := p.hone(cmdutil.ExitConflict, "night", "--date", dayOfNight(1))
 			requireOutput(t, stderr, "hone-results/c-nightly/promoted/2025-03-01", "--take-over")
 			stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(1), "--take-over")
-			requireOutput(t, stdout, "30 new photographs", "It waits", "hone model promote")
+			requireOutput(t, stdout, "30 new photographs", "It waits", "earlier-1-production stays in production")
+			started, _ := filepath.Glob(filepath.Join(p.dir, "hone-results/*/2025-03-01/start"))
+			if len(started) != 1 {
+				t.Errorf("the trainings %q have started from the model in production", started)
+			}
 			p.requireFile("hone-results/production/model", "first")
 			p.requireFile("uploaded", "first")
 
@@ -84,6 +96,11 @@ func TestASecondProjectOfTheSameNameDoesNotTakeALoopOver(t *testing.T) {
 
 	requireOutput(t, stderr, "of another project")
 	first.play(2, "second", api.NightPromoted, "second")
+
+	writeProjectFile(t, second.dir, "plan", "other")
+	second.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(3), "--take-over")
+	_, stderr = first.hone(cmdutil.ExitConflict, "night", "--date", dayOfNight(4))
+	requireOutput(t, stderr, "of another project")
 }
 
 func TestTheFirstModelIsComparedWithTheExperimentsC51(t *testing.T) {
@@ -104,10 +121,7 @@ func TestARefusedNightIsPlayedAgainFromTheModelInProduction(t *testing.T) {
 	t.Parallel()
 	p := newNightProject(t, "keep: 2")
 	p.editSettings("train {data} {results}", "train {data} {results} {production}")
-	writeProjectFile(t, p.dir, "train.py", nightTrainer+`if is_training and sys.argv[4]:
-    (results / "start").write_text(Path(sys.argv[4]).read_text())
-    Path(sys.argv[4]).write_text("overwritten by the trainer")
-`)
+	writeProjectFile(t, p.dir, "train.py", nightTrainer+warmStart)
 	p.play(1, "first", api.NightPromoted, "first")
 	refused := p.play(2, "ruined", api.NightRefused, "first")
 	requireOutput(t, fmt.Sprint(refused.Notes), "--again")
@@ -122,6 +136,25 @@ func TestARefusedNightIsPlayedAgainFromTheModelInProduction(t *testing.T) {
 	}
 	p.hone(cmdutil.ExitConflict, "night", "--date", dayOfNight(2), "--again")
 	p.play(3, "third", api.NightPromoted, "third")
+}
+
+func TestAPhotographThatTheProjectCannotDecodeIsLeftOut(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera, ask: 10")
+	p.photograph("camera/"+dayOfNight(1), 12, false)
+	content, err := os.ReadFile(filepath.Join(p.dir, "camera/2025-03-01/7.png"))
+	noError(t, err)
+	writeProjectFile(t, p.dir, "train.py", nightTrainer+fmt.Sprintf(`if any(f.read_bytes().hex() == "%x" for f in data.rglob("*.png")):
+    sys.exit("cannot identify image file")
+`, content))
+	writeProjectFile(t, p.dir, "plan", "first")
+
+	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(1))
+	p.sortPhotographs()
+
+	requireOutput(t, stdout, "Asked for 11", "on which predict fails: 2025-03-01/7.png", "cannot identify image file")
+	p.play(2, "second", api.NightPromoted, "second")
 }
 
 func TestAHangingTrainerFailsItsNight(t *testing.T) {

@@ -50,6 +50,8 @@ type Standing struct {
 	fixed map[string]*api.ModelFigure
 	// waiting is the newest decided night, if its model waits for a person.
 	waiting *api.Night
+	// unknown is the last night's UnknownModel, unless a model has been promoted since.
+	unknown string
 }
 
 // Replay returns the state after a loop's entries, to which it refers.
@@ -87,6 +89,7 @@ func (s *Standing) add(e *api.LoopEntry) {
 	}
 
 	s.Nights = append(s.Nights, e.Night)
+	s.unknown = e.Night.UnknownModel
 	for i := range e.Night.Figures {
 		if figure := &e.Night.Figures[i]; !figure.Random {
 			s.fixed[figure.Model] = figure
@@ -149,6 +152,7 @@ func (s *Standing) promote(night *api.Night, by *api.LoopEntry) {
 	s.promotion = by
 	s.Refused = nil
 	s.waiting = nil
+	s.unknown = ""
 	s.FailedDeployment = nil
 }
 

@@ -88,7 +88,10 @@ func (s *Standing) Summary(name string) api.LoopSummary {
 	}
 
 	production := s.Production()
-	if production == nil {
+	if s.unknown != "" {
+		out.Why = fmt.Sprintf("The model in %s stays in production. The loop's history lacks it.", humanize.Printable(s.unknown))
+	}
+	if production == nil || s.unknown != "" {
 		return out
 	}
 	out.Production = production.Model

@@ -17,6 +17,9 @@ const (
 	maxReasons = 8
 )
 
+// wholeFolder names the camera's folder itself.
+const wholeFolder = "./"
+
 // Account says what a night has done with each file in the camera's folder, apart from hidden and system files.
 type Account struct {
 	// Day is that of the night.
@@ -101,7 +104,9 @@ func (a *Account) Describe(dir string) (notes, warnings []string) {
 
 	for _, o := range lists.Head(a.LeftOut, maxReasons) {
 		text := fmt.Sprintf("Left out %s of %s, which %s.", o.Files[0], dir, o.Reason)
-		if o.Count > 1 {
+		if o.Files[0] == wholeFolder {
+			text = fmt.Sprintf("The folder %s %s.", dir, o.Reason)
+		} else if o.Count > 1 {
 			text = fmt.Sprintf("Left out %s of %s, such as %s. Each %s.", humanize.Count(o.Count, "file"), dir,
 				humanize.List(lists.Head(o.Files, maxShown)), o.Reason)
 		}

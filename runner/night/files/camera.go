@@ -11,11 +11,13 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"hone/api"
 	"hone/dataio/importing"
 	"hone/dataio/importing/folder"
 	"hone/internal/filetree"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
@@ -165,7 +167,7 @@ func (in *Intake) list(ctx context.Context) ([]*photograph, error) {
 
 	unseen, err := walk.run(ctx)
 	if err != nil && ctx.Err() == nil { // the share may be back tomorrow
-		in.Account.leaveOut("./", importing.Unreadable(err), true /* isFault */)
+		in.Account.leaveOut(wholeFolder, importing.Unreadable(err), true /* isFault */)
 		return nil, nil
 	}
 	in.state.Settled = walk.nowSettled
@@ -336,21 +338,35 @@ func extensionOf(name string) string {
 func (in *Intake) spool(p *photograph, content []byte) error {
 	extension := extensionOf(p.name)
 	file := filepath.Join(in.camera.spoolDir(), fmt.Sprintf("%016x.%s", p.stamp, extension))
-	example := importing.Prepared{Name: p.name, Load: func() ([]loop.Member, error) {
+	example := importing.Prepared{Name: p.exampleName(), Load: func() ([]loop.Member, error) {
 		content, err := os.ReadFile(file)
 		return []loop.Member{{Ext: extension, Bytes: content}}, err
 	}}
-	if !api.ValidExample(p.name) || len(p.name) > maxNameBytes {
-		example.Name = filepath.Base(file)
-	}
 	in.Examples = append(in.Examples, example)
 	return os.WriteFile(file, content, 0o600)
+}
+
+// exampleName returns the photograph's path. A path that is no valid name keeps as much of its start as is valid, so that an
+// erasure by folder finds it.
+func (p *photograph) exampleName() string {
+	if api.ValidExample(p.name) && len(p.name) <= maxNameBytes {
+		return p.name
+	}
+	suffix := fmt.Sprintf("~%016x.%s", p.stamp, extensionOf(p.name))
+	valid := strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return '?'
+		}
+		return r
+	}, strings.ToValidUTF8(p.name, "?"))
+	return humanize.Clip(valid, maxNameBytes-len(suffix)) + suffix
 }
 
 // finish completes the account and the state.
 func (in *Intake) finish() {
 	lists.SortBy(in.Examples, func(e importing.Prepared) string { return e.Name })
 	in.Account.Taken = len(in.Examples)
+	lists.SortByDescending(in.Account.LeftOut, func(o Omission) int { return o.Count }) // the text has room for only some reasons
 	for _, site := range lists.SortedValues(in.deliveries) {
 		if site.CapturedBy != "" {
 			in.Account.Sites = append(in.Account.Sites, site.SiteCount)

@@ -88,7 +88,8 @@ const monthName = `(?i:jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june
 var (
 	// anyDate matches a date in any order, with its time, or a year with its month or week.
 	anyDate = regexp.MustCompile(`(?:^|[-_. =])(?:(?:19|20)\d\d[-_.]?\d\d[-_.]?\d\d|\d\d?[-_. ]?(?:\d\d?|` + monthName +
-		`)[-_. ]?(?:19|20)\d\d|\d\d[-_.]\d\d[-_.]\d\d)(?:[-_. T]?\d\d(?:[-_.:]?\d\d){0,2})?(?:$|[-_. ])` +
+		`)[-_. ]?(?:19|20)\d\d|` + monthName + `[-_. ]?\d\d?,?[-_. ](?:19|20)\d\d|` +
+		`\d\d[-_.]\d\d[-_.]\d\d)(?:[-_. T]?\d\d(?:[-_.:]?\d\d){0,2})?(?:$|[-_. ])` +
 		`|^(?:19|20)\d\d(?:[-_.]?W?\d\d)?$`)
 	// timePart matches the name of a folder that divides a year or a day.
 	timePart = regexp.MustCompile(`^(?:\d|\d\dh?(?:[-_.:]?\d\d){0,2}|` + monthName + `)$`)
@@ -105,6 +106,9 @@ func siteOf(dir string) string {
 	for name := range strings.SplitSeq(dir, "/") {
 		hasDate := anyDate.MatchString(name)
 		isAfterDate = isAfterDate || hasDate
+		if _, value, _ := strings.Cut(name, "="); anyDate.MatchString(value) { // as in date=2026-12-01
+			name = value
+		}
 		name = strings.Trim(anyDate.ReplaceAllString(name, "_"), "-_. =")
 		if name != "" && (!isAfterDate || !timePart.MatchString(name)) {
 			names = append(names, name)

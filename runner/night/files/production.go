@@ -39,19 +39,18 @@ func (r Results) published() string {
 // Inspect compares the loop's folder and production with the nights of a history. The link's target identifies a night of the
 // project's own history, even if a service has added files there. Any other history may have other models for the same days.
 func (r Results) Inspect(nights []*api.Night, isOwnHistory bool) (found plan.Results) {
-	trained := lists.Filter(nights, func(n *api.Night) bool { return n.Model != nil })
-	slices.Reverse(trained)
+	decided := lists.Filter(nights, promotion.IsDecided)
 	found.HasModels = slices.ContainsFunc(filetree.Entries(filepath.Join(r.Dir, promotedDir)), fs.DirEntry.IsDir)
-	found.HasKnownModel = isOwnHistory || slices.ContainsFunc(trained, func(n *api.Night) bool {
-		return isIn(r.copyDir(n.Day), n.Model) || isIn(filepath.Dir(n.Model.Path), n.Model)
-	})
+	if len(decided) > 0 {
+		last := decided[len(decided)-1]
+		found.HasLastModel = isOwnHistory || isIn(r.copyDir(last.Day), last.Model) || isIn(filepath.Dir(last.Model.Path), last.Model)
+	}
 
 	dir := r.published()
 	if len(filetree.Entries(dir)) == 0 {
 		return found
 	}
 	found.IsAccepted = setAsideName.MatchString(filepath.Base(dir))
-	decided := lists.Filter(trained, promotion.IsDecided)
 	isKnown := slices.ContainsFunc(decided, func(n *api.Night) bool {
 		return dir == r.copyDir(n.Day) && (isOwnHistory || isIn(dir, n.Model))
 	})
@@ -91,6 +90,18 @@ func (r Results) Accept() error {
 		return errors.Join(err, filetree.RemoveAll(kept))
 	}
 	return r.link(kept)
+}
+
+// LendUnknown is like [Results.Lend] for a model that the history lacks. pattern names a model within {results}.
+func (r Results) LendUnknown(pattern, dir string) (string, error) {
+	names, _ := fs.Glob(os.DirFS(r.Production()), filepath.Base(pattern)) // a malformed pattern matches nothing
+	if len(names) != 1 {
+		return "", fmt.Errorf("%s has %d files that match %s", r.Production(), len(names), filepath.Base(pattern))
+	}
+	if err := filetree.RemoveAll(dir); err != nil {
+		return "", err
+	}
+	return filepath.Join(dir, names[0]), copyFiles(r.Production(), dir)
 }
 
 // Publish makes the link production lead to a night's model, in one step.

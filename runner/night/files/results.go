@@ -65,8 +65,9 @@ func (r Results) Prune(s *promotion.Standing) (err error) {
 	isOfLoop := daysOf(s.Nights)
 	recent := lastOf(s.Nights, keptNights)
 	withCopies := slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels), lasting)
+	withResults := slices.Concat(recent, lastOf(s.Promoted, 2)) // a model may name other files of its {results} by their paths
 	isKeptIn := map[string]map[string]bool{
-		r.Dir:                             daysOf(recent),
+		r.Dir:                             daysOf(withResults),
 		filepath.Join(r.Dir, logsDir):     daysOf(recent),
 		filepath.Join(r.Dir, promotedDir): daysOf(withCopies),
 		filepath.Join(r.Dir, classesDir):  daysOf(slices.Concat(recent, withCopies)),

@@ -292,9 +292,10 @@ func (c *collection) classOf(dir string) string {
 }
 
 func (c *collection) explainClass(unknown string) string {
-	return fmt.Sprintf("%q is none of the classes %s. To add it, make the generator draw it, and add its folder to the test "+
+	guess := humanize.Optional(" Did you mean %q?", humanize.Nearest(unknown, c.classes))
+	return fmt.Sprintf("%q is none of the classes %s.%s To add it, make the generator draw it, and add its folder to the test "+
 		"images, or its name to the key classes. The files can stay, and count from the second night after that",
-		unknown, humanize.List(humanize.Abbreviate(c.classes, maxNamed)))
+		unknown, humanize.List(humanize.Abbreviate(c.classes, maxNamed)), guess)
 }
 
 func (c *collection) record(ctx context.Context, example, class string) error {

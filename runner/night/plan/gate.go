@@ -129,8 +129,6 @@ type Evidence struct {
 	Predictions map[*Photograph]Prediction
 	// Classes is the number of classes that the model was trained on.
 	Classes int
-	// Unknown is [Results].Unknown.
-	Unknown string
 }
 
 // Decide sets the comparisons, the state and the reason of tonight's night.
@@ -149,7 +147,7 @@ func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
 	}
 
 	uncompared := humanize.Optional("it cannot be compared with the model in production: %s", e.whyUndecided())
-	unknown := humanize.Optional("it cannot be compared with %s, which is in production but not in the loop's history", e.Unknown)
+	unknown := humanize.Optional("it cannot be compared with %s, which is in production but not in the loop's history", tonight.UnknownModel)
 	doubt := cmp.Or(e.Fixed.Doubt, unknown, uncompared, h.lossAgainstExperiment(tonight))
 	if e.IsTrainedOnFixed {
 		doubt = "its training data have examples of the fixed set: remove them from what the generator reads"

@@ -84,7 +84,7 @@ func (l Log) Unasked(some Log, labelled []*Photograph) Log {
 		isTaken[p.Content] = isTaken[p.Content] || p.IsAsked
 	}
 	return lists.Filter(some, func(p *Photograph) bool {
-		isNew := !isTaken[p.Content]
+		isNew := !isTaken[p.Content] && !p.IsUnreadable
 		isTaken[p.Content] = true
 		return isNew
 	})

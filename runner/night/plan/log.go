@@ -37,6 +37,8 @@ type Photograph struct {
 	// Stratum is the one from which its night could draw it for labelling.
 	Stratum Stratum `json:",omitempty"`
 	IsDrawn bool    `json:",omitempty"`
+	// IsUnreadable is set if the command predict fails on it. The trainer would too, so it gets no guess and no label.
+	IsUnreadable bool `json:",omitempty"`
 
 	// Path is that of its copy, if it has been fetched tonight.
 	Path string `json:"-"`
@@ -120,7 +122,7 @@ func (l Log) Since(day string) Log {
 func (l Log) recent(day string) (recent Log) {
 	isSeen := map[loop.Digest]bool{}
 	for _, p := range slices.Backward(l.Since(promotion.DaysBefore(day, recentDays-1))) {
-		if !isSeen[p.Digest] {
+		if !isSeen[p.Digest] && !p.IsUnreadable {
 			recent = append(recent, p)
 		}
 		isSeen[p.Digest] = true

@@ -21,8 +21,8 @@ type Turn struct {
 
 // Results is what the folder hone-results says about a history.
 type Results struct {
-	// HasModels is set if the folder has models of a loop of this name, and HasKnownModel if the history has one of them.
-	HasModels, HasKnownModel bool
+	// HasModels is set if the folder has models of a loop of this name, and HasLastModel if it has the history's last one.
+	HasModels, HasLastModel bool
 	// Unknown is the path of the model in the folder production if the history lacks that model, and otherwise "".
 	Unknown string
 	// IsAccepted is set once a person has taken the loop over despite that model.
@@ -35,11 +35,11 @@ func (h *History) CheckResults(r *Results, runner string) error {
 		"To go on without that history: hone night --take-over. Production then keeps its model until you promote another"
 
 	switch {
-	case r.IsAccepted:
-	case h.Standing.LastDecided() != nil && runner != h.Terms.Runner && !r.HasKnownModel:
-		return loop.Conflict("", "the server has the loop %s of another project, or of another copy of this one: hone-results has "+
-			"none of its models. Copy that folder here, or give this project another name in campaign.yaml. "+
+	case h.Standing.LastDecided() != nil && runner != h.Terms.Runner && !r.HasLastModel:
+		return loop.Conflict("", "the server has the loop %s of another project, or of another copy of this one: hone-results lacks "+
+			"its last model. Copy that folder here, or give this project another name in campaign.yaml. "+
 			"If the folder is lost: hone night --take-over", h.Name)
+	case r.IsAccepted:
 	case r.Unknown != "":
 		return loop.Conflict("", "production has the model %s, which the history of the loop %s on this server lacks. %s",
 			r.Unknown, h.Name, remedies)

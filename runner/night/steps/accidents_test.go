@@ -94,9 +94,11 @@ func TestALoopWithoutItsHistoryLeavesProductionToAPersonC51(t *testing.T) {
 			w.mustAct(api.LoopRelease)
 			w.requireProduction(setAside + days[2].date)
 			requireText(t, fmt.Sprint(w.problems()), "waiting")
+			requireText(t, w.summary().Why, setAside+days[2].date+" stays in production")
 
 			w.mustAct(api.LoopPromote)
 			w.requireProduction(days[4].date)
+			requireText(t, w.summary().Why, days[4].date+" was promoted")
 			w.playDay(days[5])
 			w.requireProduction(days[5].date)
 		})

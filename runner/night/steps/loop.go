@@ -42,6 +42,9 @@ func (l *Loop) refresh(ctx context.Context) error {
 	known, knownErr := json.Marshal(l.History.Standing.Last())
 	stored, storedErr := json.Marshal(history.Standing.Last())
 	l.isOvertaken = l.isOvertaken || !bytes.Equal(known, stored)
+	if len(history.Standing.Promotions) > len(l.History.Standing.Promotions) { // a person has replaced the model in production
+		l.unknown = ""
+	}
 	l.History = history
 	return errors.Join(knownErr, storedErr)
 }

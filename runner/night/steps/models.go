@@ -144,7 +144,6 @@ func (a *attempt) compare(ctx context.Context) error {
 		return err
 	}
 	a.evidence.Classes = len(model.Classes)
-	a.evidence.Unknown = a.loop.unknown
 	history.Decide(a.settings, a.night, &a.evidence)
 	return nil
 }

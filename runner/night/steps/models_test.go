@@ -337,11 +337,11 @@ func (w *world) Model(night *api.Night) (steps.Model, error) {
 const setAside = "a copy of "
 
 func (w *world) Inspect(nights []*api.Night, isOwnHistory bool) (plan.Results, error) {
-	isCopied := func(n *api.Night) bool { return w.byDay[n.Day].isCopied }
+	decided := lists.Filter(nights, promotion.IsDecided)
 	results := plan.Results{IsAccepted: strings.HasPrefix(w.inProduction, setAside)}
 	results.HasModels = slices.ContainsFunc(slices.Collect(maps.Values(w.byDay)), func(m model) bool { return m.isCopied })
-	results.HasKnownModel = isOwnHistory || slices.ContainsFunc(nights, isCopied)
-	if !slices.ContainsFunc(nights, func(n *api.Night) bool { return promotion.IsDecided(n) && n.Day == w.inProduction }) {
+	results.HasLastModel = isOwnHistory || (len(decided) > 0 && w.byDay[decided[len(decided)-1].Day].isSealed)
+	if !slices.ContainsFunc(decided, func(n *api.Night) bool { return n.Day == w.inProduction }) {
 		results.Unknown = w.inProduction
 	}
 	return results, w.do("inspect", nil)

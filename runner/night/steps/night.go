@@ -128,6 +128,7 @@ func (a *attempt) decide(ctx context.Context) (name string, _ error) {
 		}
 
 		plan.Reopen(a.night)
+		a.night.UnknownModel = a.loop.unknown
 		a.evidence = plan.Evidence{Fixed: a.evidence.Fixed}
 		a.isProductionMeasured = false
 	}
@@ -186,6 +187,7 @@ func (a *attempt) recordWith(ctx context.Context, terms plan.Terms) error {
 	if a.loop.isOvertaken {
 		return errOutdated
 	}
+	a.night.UnknownModel = a.loop.unknown
 	now := a.world.Now()
 	a.night.Seconds += now.Sub(a.since).Seconds()
 	a.since = now
