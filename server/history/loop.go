@@ -9,13 +9,21 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
+	"hone/internal/lru"
 	"hone/verdicts/promotion"
 )
 
-// LoopEntries decodes the history of a nightly loop.
+// decodedEntries has entries by their bodies. Each change of a loop reads its whole history, which grows every night.
+var decodedEntries = lru.Cache[string, api.LoopEntry]{MaxBytes: 32 << 20}
+
+// LoopEntries decodes the history of a nightly loop. The entries' nights are shared, and must not be modified.
 func LoopEntries(l *state.Loop) []api.LoopEntry {
-	return lists.Map(l.Entries, func(stored state.LoopEntry) (e api.LoopEntry) {
-		_ = json.Unmarshal([]byte(stored.Body), &e) // the route has encoded it
+	return lists.Map(l.Entries, func(stored state.LoopEntry) api.LoopEntry {
+		e, isDecoded := decodedEntries.Get(stored.Body)
+		if !isDecoded {
+			_ = json.Unmarshal([]byte(stored.Body), &e) // the route has encoded it
+			decodedEntries.Put(stored.Body, e, 3*len(stored.Body))
+		}
 		e.At = time.UnixMicro(stored.At).UTC().Format(time.RFC3339)
 		e.Steer = api.Steer{Author: stored.Author, Reason: stored.Reason}
 		return e
