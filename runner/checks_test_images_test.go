@@ -66,12 +66,16 @@ func TestCachedComparisonsFollowTheLabelsAndTheTestImages(t *testing.T) {
 		return errors.Is(err, checks.ErrTrainsOnTest)
 	}
 
-	if isRefusedInNewProcess("own/a/1.jpg") || isRefusedInNewProcess("own/a/1.jpg") {
-		t.Fatal("another image is refused")
+	for range 2 { // the second process has the cached result
+		if isRefusedInNewProcess("own/a/1.jpg") {
+			t.Fatal("another image is refused")
+		}
 	}
 	writePhotograph(t, "test/a/10.jpg", 10, 90)
-	if !isRefusedInNewProcess("own/a/1.jpg") || !isRefusedInNewProcess("own/a/1.jpg") {
-		t.Error("the copy of a new test image is accepted")
+	for range 2 { // the second process has the cached result
+		if !isRefusedInNewProcess("own/a/1.jpg") {
+			t.Error("the copy of a new test image is accepted")
+		}
 	}
 
 	foldertest.Must(t, os.Remove("own/a/1.jpg"))
