@@ -94,7 +94,7 @@ func (d *Describer) peek(k key) (_ result, isFound bool) {
 func spaceKey(s *loop.Space, k kind) key { return key{Digest: sha256.Sum256([]byte(s.Name)), Kind: k} }
 
 // LatestFraming returns the framing of the latest comparison in a space, or nil. The next one will probably have the same,
-// so whoever decodes an image can describe it at once.
+// so a caller that decodes an image can describe it at once.
 func (d *Describer) LatestFraming(s *loop.Space) *neighbours.Framing {
 	if s == nil {
 		return nil

@@ -175,7 +175,7 @@ func (s *Sources) FirstChangedFile(earlier map[string]string) string {
 	folders := map[string]bool{} // those that had sources
 	for _, name := range lists.SortedKeys(earlier) {
 		folders[filepath.Dir(name)] = true
-		isRemoved := s.files[name] == nil && !s.isFilledOutput(name) && !isNeverSource(name) // earlier releases ignored less
+		isRemoved := s.files[name] == nil && !s.isFilledOutput(name) && !isNeverSource(name) // a stored version may list it
 		if s.isEdited(name, earlier) || (isRemoved && s.mayBeRead(name, folders)) {
 			return name
 		}
