@@ -16,6 +16,7 @@ import (
 type LabelQuestion struct {
 	Name     string   `json:"name" maxLength:"128" pattern:"^[A-Za-z0-9][A-Za-z0-9@._:+-]*$" example:"loop@3" doc:"If the space has this request, it is returned unchanged"`
 	Classes  []string `json:"classes,omitempty" maxItems:"10000" doc:"Default: any class"`
+	Boxes    bool     `json:"boxes,omitempty" doc:"The answers are the boxes of objects, and not a class for the whole example"`
 	Campaign string   `json:"campaign,omitempty" doc:"The campaign that waits for the labels"`
 	Round    int      `json:"round,omitempty" minimum:"0" maximum:"1000000000"`
 	Dataset  string   `json:"dataset,omitempty" doc:"The imported pool, without @VERSION"`
@@ -29,6 +30,21 @@ type NewLabelRequest struct {
 	Random    int      `json:"random,omitempty" minimum:"0" maximum:"10000" doc:"With version: how many examples to draw at random. The draw may pick some of examples"`
 	Take      int      `json:"take,omitempty" minimum:"0" doc:"With version: ask only for this many of examples, the first whose images are neither drawn nor in an earlier request"`
 	ExpiresIn string   `json:"expires_in,omitempty" example:"7d" doc:"With version: how long the request stays in the queue. Default: 7d"`
+
+	Predictions map[string]Prediction `json:"predictions,omitempty" doc:"With boxes: what a detector has found, by example"`
+}
+
+// Prediction is what a detector has found in an example. People correct those boxes instead of drawing them.
+type Prediction struct {
+	Model string         `json:"model" maxLength:"256"`
+	Boxes []PredictedBox `json:"boxes" nullable:"false" maxItems:"300"`
+}
+
+// PredictedBox is an object in a [Prediction].
+type PredictedBox struct {
+	Class string     `json:"class" maxLength:"256"`
+	Box   [4]float64 `json:"box" doc:"Left, top, width and height, in pixels of the upright image"`
+	Score float64    `json:"score"`
 }
 
 // LabelRequest is a stored request, with the labels that its examples have now.
@@ -50,6 +66,8 @@ type Label struct {
 	Class      string          `json:"class,omitempty"`
 	None       bool            `json:"none,omitempty" doc:"The answer is: none of these"`
 	Annotation json.RawMessage `json:"annotation,omitempty" doc:"Boxes or masks, as any JSON of up to 1 MiB"`
+
+	StartedFrom string `json:"started_from,omitempty" maxLength:"256" doc:"The model whose prediction the author has corrected. The answer may flatter that model"`
 }
 
 // LabelledItem is an example of a request, with its current label if it has one.
@@ -62,7 +80,8 @@ type LabelledItem struct {
 	HasTask      bool   `json:"has_task,omitempty" doc:"Whether the example has been exported as a task for a labelling tool"`
 	Kept         bool   `json:"kept,omitempty" doc:"Whether the example's files were copied, so that they outlive its dataset version"`
 
-	Earlier []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced, oldest first"`
+	Prediction *Prediction    `json:"prediction,omitempty" doc:"Omitted unless the request has one for the example"`
+	Earlier    []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced, oldest first"`
 }
 
 // EarlierLabel is a label that a later one has replaced.
