@@ -37,7 +37,7 @@ type NewLabelRequest struct {
 // Prediction is what a detector has found in an example. People correct those boxes instead of drawing them.
 type Prediction struct {
 	Model string         `json:"model" maxLength:"256"`
-	Boxes []PredictedBox `json:"boxes" nullable:"false" maxItems:"300"`
+	Boxes []PredictedBox `json:"boxes,omitempty" maxItems:"300" doc:"Omitted if it has found nothing"`
 }
 
 // PredictedBox is an object in a [Prediction].
@@ -80,7 +80,7 @@ type LabelledItem struct {
 	HasTask      bool   `json:"has_task,omitempty" doc:"Whether the example has been exported as a task for a labelling tool"`
 	Kept         bool   `json:"kept,omitempty" doc:"Whether the example's files were copied, so that they outlive its dataset version"`
 
-	Prediction *Prediction    `json:"prediction,omitempty" doc:"Omitted unless the request has one for the example"`
+	Prediction *Prediction    `json:"prediction,omitempty" doc:"The first that a request had for the example. Omitted if there is none"`
 	Earlier    []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced, oldest first"`
 }
 

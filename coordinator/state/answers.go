@@ -74,7 +74,7 @@ func (a *Answers) Content() loop.Digest {
 	hash := sha256.New()
 	hash.Write([]byte("hone/answers/1"))
 	for _, e := range a.Examples {
-		hash.Write(must(encoding.Marshal(ExampleAnswer{e.Name, e.Label.Answer})))
+		hash.Write(must(encoding.Marshal(ExampleAnswer{e.Name, e.Label.Answer, e.Label.StartedFrom})))
 	}
 	return loop.Digest(hash.Sum(nil))
 }

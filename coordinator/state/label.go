@@ -39,6 +39,8 @@ type RequestLabels struct {
 	// proposer has drawn at random.
 	Lifetime int64    `cbor:"4,keyasint,omitempty"`
 	Random   []string `cbor:"5,keyasint,omitempty"`
+	// Predictions are by the names in Examples.
+	Predictions map[string]Prediction `cbor:"6,keyasint,omitempty"`
 }
 
 // RecordLabels records one author's answers, all or none. The proposer has validated their syntax and size, and the
@@ -64,11 +66,13 @@ type RecordLabels struct {
 type ExampleAnswer struct {
 	Example string `cbor:"1,keyasint"`
 	Answer  Answer `cbor:"2,keyasint"`
+	// StartedFrom is as in [Label].
+	StartedFrom string `cbor:"3,keyasint,omitempty"`
 }
 
 // LabelsRecorded is the result of RecordLabels.
 type LabelsRecorded struct {
-	// Recorded counts the new labels. Duplicate is set if nothing has changed, and keeps the command out of the audit log.
+	// Recorded counts the new and the amended labels. Duplicate is set if nothing has changed, and keeps the command out of the audit log.
 	Recorded  int
 	Duplicate bool
 }
@@ -102,7 +106,14 @@ type Label struct {
 	Author       string `cbor:"2,keyasint"`
 	At           int64  `cbor:"3,keyasint"`
 	StatedAuthor string `cbor:"4,keyasint,omitempty"`
+	// StartedFrom names the model whose prediction the author has corrected. It is no part of the answer, so it never
+	// causes a conflict. AmendedAt is set if a repetition of the answer has added it.
+	StartedFrom string `cbor:"5,keyasint,omitempty"`
+	AmendedAt   int64  `cbor:"6,keyasint,omitempty"`
 }
+
+// ChangedAt returns the time of the label's last change.
+func (l *Label) ChangedAt() int64 { return max(l.At, l.AmendedAt) }
 
 // describeAuthor names the label's author in a message.
 func (l *Label) describeAuthor() string {
@@ -113,6 +124,7 @@ func (l *Label) describeAuthor() string {
 type LabelQuestion struct {
 	Name     string   `cbor:"1,keyasint"`
 	Classes  []string `cbor:"2,keyasint,omitempty"`
+	Boxes    bool     `cbor:"7,keyasint,omitempty"`
 	Campaign string   `cbor:"3,keyasint,omitempty"`
 	Round    int      `cbor:"4,keyasint,omitempty"`
 	Dataset  string   `cbor:"5,keyasint,omitempty"`
@@ -141,6 +153,8 @@ type Example struct {
 	// Exported is set once the example has been handed out for labelling, and HasTask once a tool has a task for it.
 	Exported bool `cbor:"5,keyasint,omitempty"`
 	HasTask  bool `cbor:"6,keyasint,omitempty"`
+	// Prediction is that of the first request that had one for the example.
+	Prediction *Prediction `cbor:"7,keyasint,omitempty"`
 }
 
 // Current returns the example's label, or nil.
@@ -232,7 +246,7 @@ func (l *Labelling) checkSize(reserve bool, now int64) *Refused {
 		}
 		for _, label := range e.Labels {
 			labels++
-			labelBytes += itemBytes + len(label.Class) + len(label.Annotation)
+			labelBytes += itemBytes + len(label.Class) + len(label.Annotation) + len(label.StartedFrom)
 		}
 	}
 
@@ -265,7 +279,7 @@ func (s *State) requestLabels(c *RequestLabels) Event {
 	}
 
 	// labelling is a copy, which replaces the stored value only if it stays within the size limit. Its slices are
-	// clipped, so that append copies them: [State.Check] runs this code too, and must not write to the state.
+	// copied too: [State.Check] runs this code, and must not write to the state.
 	request := LabelRequest{LabelQuestion: c.Question, At: s.logTime}
 	if request.Queued() {
 		request.ExpiresAt = s.logTime + c.Lifetime
@@ -273,7 +287,7 @@ func (s *State) requestLabels(c *RequestLabels) Event {
 	names := lists.Map(c.Examples, request.exampleName)
 	random := lists.Set(lists.Map(c.Random, request.exampleName))
 	known := labelling.positions(names)
-	labelling.Examples = slices.Clip(labelling.Examples)
+	labelling.Examples = slices.Clone(labelling.Examples)
 	for _, name := range names {
 		position, ok := known[name]
 		if !ok {
@@ -282,6 +296,7 @@ func (s *State) requestLabels(c *RequestLabels) Event {
 		}
 		request.Examples = append(request.Examples, position)
 	}
+	labelling.addPredictions(c, request.Examples)
 
 	labelling.Space = c.Space
 	labelling.Requests = append(slices.Clip(labelling.Requests), request)
@@ -323,7 +338,7 @@ func (s *State) checkRequest(c *RequestLabels) *Refused {
 		}
 		seen[name] = true
 	}
-	return nil
+	return checkPredictions(c)
 }
 
 // recordLabels stores a command's new labels and, if it has an ID, remembers the command as an idempotency key.
@@ -401,6 +416,9 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 				c.Space, a.Example).remedy(l.suggest(a.Example))
 		}
 		requests := askedBy[position]
+		if r := l.checkBoxes(field, a, requests); r != nil {
+			return 0, r
+		}
 		isQueued := requests[0].Queued()
 		if isQueued {
 			requests = slices.Concat(requests, queues[requests[0].Dataset])
@@ -418,10 +436,14 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 		// Skip an answer that repeats the current label. Another author's label is replaced only with Overrule.
 		example := &l.Examples[position]
 		current := example.Current()
-		label := Label{Answer: a.Answer, Author: c.Author, StatedAuthor: c.StatedAuthor, At: now}
+		label := Label{Answer: a.Answer, Author: c.Author, StatedAuthor: c.StatedAuthor, At: now, StartedFrom: a.StartedFrom}
 		isAnothers := current != nil && current.describeAuthor() != label.describeAuthor()
 		switch {
 		case current != nil && current.Answer == a.Answer:
+			if current.StartedFrom == "" && a.StartedFrom != "" {
+				example.amend(a.StartedFrom, now)
+				recorded++
+			}
 			continue
 		case isAnothers && isQueued && c.keepsCorrections(version) && example.hasGiven(&label):
 			continue // a queue's project in Label Studio keeps exporting an answer that someone else has corrected
@@ -440,6 +462,13 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 	return recorded, l.checkSize(replaces && version >= ProtectingLabels, now)
 }
 
+// amend adds to the current label that it began as a model's prediction, which an earlier import may not have known.
+func (e *Example) amend(startedFrom string, now int64) {
+	e.Labels = slices.Clone(e.Labels)
+	e.Current().StartedFrom = startedFrom
+	e.Current().AmendedAt = now
+}
+
 // keepsCorrections reports whether the command skips an answer of a queue that another author has replaced before.
 func (c *RecordLabels) keepsCorrections(version int) bool {
 	return !c.Overrule || (version >= KeepingCorrections && !c.Restore)
@@ -456,10 +485,22 @@ func (l *Labelling) suggest(name string) string {
 	return spec.Suggest(name, names)
 }
 
+// checkBoxes rejects a class for an example whose requests all ask for boxes.
+func (l *Labelling) checkBoxes(field string, a ExampleAnswer, requests []*LabelRequest) *Refused {
+	asksForClass := func(r *LabelRequest) bool { return !l.AsksForBoxes(r) }
+	if a.Answer.Class == "" || slices.ContainsFunc(requests, asksForClass) {
+		return nil
+	}
+	return refused(Invalid, field, "example %q needs boxes, not the class %q; nothing was recorded", a.Example, a.Answer.Class).
+		remedy(`draw them in Label Studio (see hone label export), or answer "none of these" if it shows no object`)
+}
+
 // checkClass rejects a class that none of the example's requests offers. A request that lists no classes allows any.
 func checkClass(field string, a ExampleAnswer, requests []*LabelRequest) *Refused {
 	class := a.Answer.Class
-	offers := func(r *LabelRequest) bool { return len(r.Classes) == 0 || slices.Contains(r.Classes, class) }
+	offers := func(r *LabelRequest) bool {
+		return !r.Boxes && (len(r.Classes) == 0 || slices.Contains(r.Classes, class))
+	}
 	if class == "" || slices.ContainsFunc(requests, offers) {
 		return nil
 	}
@@ -500,7 +541,7 @@ func (s *State) planExamples(c *Delete, d *Deletion) *Refused {
 	return nil
 }
 
-// eraseExamples removes the names and labels of examples that planExamples has accepted (C35).
+// eraseExamples removes the names, labels and predictions of examples that planExamples has accepted (C35).
 func (s *State) eraseExamples(all []ErasedExamples) {
 	for _, x := range all {
 		l := s.labelling[x.Space]

@@ -40,17 +40,18 @@ func (l *Labelling) QueuedDatasets() (datasets []string) {
 	return datasets
 }
 
-// Queue merges a dataset's requests that have not expired at a time, newest first, into one that has the time of the
-// newest. The time 0 selects all requests. The result is nil if the dataset never had a queued request.
+// Queue merges a dataset's requests that have not expired at a time, newest first, into one that has the time and
+// the Boxes of the newest. The time 0 selects all requests. The result is nil if the dataset has no queue.
 func (l *Labelling) Queue(dataset string, now int64) *LabelRequest {
 	requests := l.queuedFor(dataset)
 	if len(requests) == 0 {
 		return nil
 	}
 
+	newest := requests[len(requests)-1]
 	queue := &LabelRequest{
-		LabelQuestion: LabelQuestion{Name: queuename.Of(dataset), Dataset: dataset},
-		At:            requests[len(requests)-1].At,
+		LabelQuestion: LabelQuestion{Name: queuename.Of(dataset), Dataset: dataset, Boxes: newest.Boxes},
+		At:            newest.At,
 	}
 	positions := map[int]bool{}
 	classes := map[string]bool{}

@@ -68,6 +68,9 @@ const (
 	ExportingExamples = 13
 	// PrivateImports adds Import.PrivateTo, and the ImportedBy and YieldsToImports of a space's versions.
 	PrivateImports = 13
+	// CorrectingBoxes adds LabelQuestion.Boxes, the predictions of requests and examples, the StartedFrom of answers and
+	// labels, and Label.AmendedAt.
+	CorrectingBoxes = 13
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -107,12 +110,16 @@ func checkVersion(what string, version byte, known int) error {
 // A node of the previous release cannot decode a field that it does not know, so a command needs the version of the
 // newest field that it sets. A test checks every field against testdata/versions.txt.
 func (c *Command) RequiredVersion() int {
+	hasStartedFrom := func(a ExampleAnswer) bool { return a.StartedFrom != "" }
 	switch {
 	case c.RecordLabels != nil && (len(c.RecordLabels.Exported) > 0 || c.RecordLabels.AsTasks),
 		c.Import != nil && c.Import.AwaitedOf != 0:
 		return ExportingExamples
 	case c.Import != nil && c.Import.PrivateTo != "":
 		return PrivateImports
+	case c.RequestLabels != nil && (c.RequestLabels.Question.Boxes || len(c.RequestLabels.Predictions) > 0),
+		c.RecordLabels != nil && slices.ContainsFunc(c.RecordLabels.Answers, hasStartedFrom):
+		return CorrectingBoxes
 	}
 	return MinimumVersion
 }

@@ -22,20 +22,21 @@ const (
 // export of boxes, such an image has no objects.
 const noClass = "none of these"
 
-// storedAnswer is the content of answerFile. Both fields are null for "none of these".
+// storedAnswer is the content of answerFile. Class and Annotation are both null for "none of these".
 type storedAnswer struct {
-	Class      *string         `json:"class"`
-	Annotation json.RawMessage `json:"annotation"`
+	Class       *string         `json:"class"`
+	Annotation  json.RawMessage `json:"annotation"`
+	StartedFrom string          `json:"started_from,omitempty"`
 }
 
 // withAnswer returns an example's members with an answer in place of any earlier one, and of its other annotations.
-func withAnswer(members []loop.Member, answer state.Answer) ([]loop.Member, error) {
+func withAnswer(members []loop.Member, answer *state.Label) ([]loop.Member, error) {
 	members = lists.Filter(members, func(m loop.Member) bool {
 		kind := annotation.KindOf(m.Ext)
 		return m.Ext != answerFile && kind != annotation.Class && !kind.Locates()
 	})
 
-	var stored storedAnswer
+	stored := storedAnswer{StartedFrom: answer.StartedFrom}
 	if answer.None() {
 		members = append(members,
 			loop.Member{Ext: classFile, Bytes: []byte(noClass)},

@@ -172,7 +172,7 @@ func (p *publication) buildRows(ctx context.Context) ([]loop.SampleRow, error) {
 		}
 
 		// The previous version has the labels that were current when it was published.
-		isUnchanged := source.isAnswered && example.Label.At < p.previous.At
+		isUnchanged := source.isAnswered && example.Label.ChangedAt() < p.previous.At
 		if isUnchanged && !p.previous.IsWithdrawn(source.name) {
 			shared = append(shared, loop.SampleRow{Name: source.name, Digest: source.Digest, Address: source.address})
 			continue
@@ -194,7 +194,7 @@ func (p *publication) buildRows(ctx context.Context) ([]loop.SampleRow, error) {
 			continue
 		}
 
-		members, err := p.readWithAnswer(ctx, source.address, example.Label.Answer)
+		members, err := p.readWithAnswer(ctx, source.address, &example.Label)
 		if err == nil {
 			// Readers separate samples by their keys, which must therefore differ across packs too.
 			key := loop.Name{Domain: p.domain, Round: 1, Index: uint64(example.Position)}.Key()
@@ -214,7 +214,7 @@ func (p *publication) buildRows(ctx context.Context) ([]loop.SampleRow, error) {
 	return append(shared, added...), nil
 }
 
-func (p *publication) readWithAnswer(ctx context.Context, a loop.Address, answer state.Answer) ([]loop.Member, error) {
+func (p *publication) readWithAnswer(ctx context.Context, a loop.Address, label *state.Label) ([]loop.Member, error) {
 	entries, err := route.ReadEntries(ctx, p.Objects, a)
 	if err != nil {
 		return nil, err
@@ -223,7 +223,7 @@ func (p *publication) readWithAnswer(ctx context.Context, a loop.Address, answer
 	if err != nil || p.awaitedOf != 0 { // an awaited example has no answer yet
 		return members, err
 	}
-	return withAnswer(members, answer)
+	return withAnswer(members, label)
 }
 
 // findSources returns a sample for each labelled example, by its queued name: that of the previous version of the

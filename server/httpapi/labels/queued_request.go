@@ -55,6 +55,7 @@ func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest,
 	isSuitable := version.Import != nil && version.Import.Space == command.Space && !version.Protected()
 	if labelling.Request(body.Name) != nil || !isSuitable {
 		command.Examples = nil
+		command.Predictions = nil
 		return nil
 	}
 
@@ -63,7 +64,7 @@ func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest,
 		return err
 	}
 	names := lists.Map(samples, func(s loop.ImportedSample) string { return s.Example })
-	chosen, err := resolveNames(body, names)
+	chosen, err := resolveNames(body, "examples", body.Examples, names)
 	if err != nil {
 		return err
 	}
@@ -97,20 +98,43 @@ func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest,
 	}
 
 	command.Examples = interleave(forTraining, command.Random)
+	if err := selectPredictions(body, command, names); err != nil {
+		return err
+	}
 	return checkNames("examples", lists.Map(command.Examples, queuedName)...)
 }
 
-// resolveNames returns the version's name for each example of a request. An import drops a file's extension, and the
-// request may not have.
-func resolveNames(body *api.NewLabelRequest, names []string) (resolved []string, _ error) {
+// selectPredictions keeps the predictions of the examples that a command asks for. A client may send one for any example
+// of the version, since it cannot know which are drawn.
+func selectPredictions(body *api.NewLabelRequest, command *state.RequestLabels, names []string) error {
+	given := lists.SortedKeys(command.Predictions)
+	resolved, err := resolveNames(body, "predictions", given, names)
+	if err != nil {
+		return err
+	}
+
+	isAsked := lists.Set(command.Examples)
+	selected := map[string]state.Prediction{}
+	for i, name := range resolved {
+		if isAsked[name] {
+			selected[name] = command.Predictions[given[i]]
+		}
+	}
+	command.Predictions = selected
+	return nil
+}
+
+// resolveNames returns the version's name for each example in a field of a request. An import drops a file's extension,
+// and the request may not have.
+func resolveNames(body *api.NewLabelRequest, field string, examples, names []string) (resolved []string, _ error) {
 	exists := lists.Set(names)
-	for _, example := range body.Examples {
+	for _, example := range examples {
 		name := example
 		if !exists[name] {
 			name = strings.TrimSuffix(example, path.Ext(example))
 		}
 		if !exists[name] {
-			return nil, invalid.Errorf("examples", "%s@%d has no example %q", body.Dataset, body.Version, example).
+			return nil, invalid.Errorf(field, "%s@%d has no example %q", body.Dataset, body.Version, example).
 				WithRemedy("%s", spec.Suggest(name, lists.Head(names, maxSuggested)))
 		}
 		resolved = append(resolved, name)

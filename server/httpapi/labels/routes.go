@@ -67,10 +67,16 @@ func (c *routes) create(ctx context.Context, in *createRequest) (api.LabelReques
 		return api.LabelRequest{}, err
 	}
 
+	predictions, err := storedPredictions(body.Predictions)
+	if err != nil {
+		return api.LabelRequest{}, err
+	}
+
 	command := &state.RequestLabels{
-		Space:    in.Name,
-		Question: state.LabelQuestion(body.LabelQuestion),
-		Examples: body.Examples,
+		Space:       in.Name,
+		Question:    state.LabelQuestion(body.LabelQuestion),
+		Examples:    body.Examples,
+		Predictions: predictions,
 	}
 	if err := c.completeRequest(ctx, body, command); err != nil {
 		return api.LabelRequest{}, err
@@ -120,19 +126,20 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 	for _, position := range listed.Examples {
 		example := &labelling.Examples[position]
 		item := api.LabelledItem{
-			Label:   api.Label{Example: example.Name},
-			Random:  example.Random,
-			HasTask: example.HasTask,
-			Kept:    example.Published,
+			Label:      api.Label{Example: example.Name},
+			Random:     example.Random,
+			HasTask:    example.HasTask,
+			Kept:       example.Published,
+			Prediction: predictionOf(example.Prediction),
 		}
 		if label := example.Current(); label != nil {
-			item.Label = labelOf(example.Name, label.Answer)
+			item.Label = labelOf(example.Name, label)
 			item.Author = label.Author
 			item.StatedAuthor = label.StatedAuthor
 			item.At = route.RFC3339(label.At)
 			for _, earlier := range example.Labels[:len(example.Labels)-1] {
 				item.Earlier = append(item.Earlier, api.EarlierLabel{
-					Label:        labelOf(example.Name, earlier.Answer),
+					Label:        labelOf(example.Name, &earlier),
 					Author:       earlier.Author,
 					StatedAuthor: earlier.StatedAuthor,
 				})
@@ -147,13 +154,14 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 	return out, nil
 }
 
-// labelOf converts an answer from the state's form.
-func labelOf(example string, answer state.Answer) api.Label {
+// labelOf converts a label from the state's form.
+func labelOf(example string, label *state.Label) api.Label {
 	return api.Label{
-		Example:    example,
-		Class:      answer.Class,
-		None:       answer.None(),
-		Annotation: json.RawMessage(answer.Annotation),
+		Example:     example,
+		Class:       label.Class,
+		None:        label.None(),
+		Annotation:  json.RawMessage(label.Annotation),
+		StartedFrom: label.StartedFrom,
 	}
 }
 
@@ -168,6 +176,7 @@ func summary(l *state.Labelling, r *state.LabelRequest, now int64) api.LabelRequ
 		Open:          open,
 		Erased:        erased,
 	}
+	out.Boxes = l.AsksForBoxes(r)
 	if r.Queued() {
 		out.ExpiresAt = route.RFC3339(r.ExpiresAt)
 	}
@@ -242,7 +251,8 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsR
 		if err != nil {
 			return out, err
 		}
-		command.Answers = append(command.Answers, state.ExampleAnswer{Example: label.Example, Answer: answer})
+		command.Answers = append(command.Answers,
+			state.ExampleAnswer{Example: label.Example, Answer: answer, StartedFrom: label.StartedFrom})
 	}
 
 	event, err := c.Node.Propose(ctx, state.Command{RecordLabels: command})
@@ -265,8 +275,8 @@ func answerOf(field string, label *api.Label) (state.Answer, error) {
 	case len(answer.Annotation) > maxAnnotationBytes:
 		problem = "has an annotation of more than 1 MiB"
 	default:
-		// An empty class is valid, so the example's name is checked in its place.
-		return answer, checkNames(field, label.Example, cmp.Or(label.Class, label.Example))
+		// An empty class or model is valid, so the example's name is checked in its place.
+		return answer, checkNames(field, label.Example, cmp.Or(label.Class, label.Example), cmp.Or(label.StartedFrom, label.Example))
 	}
 	return answer, invalid.Errorf(field, "example %.80q %s", label.Example, problem)
 }
