@@ -58,10 +58,19 @@ func MeanPrecision(images []Scored) *Estimate {
 
 	// Resamples of a few images without a failure are all perfect. So the interval also covers Wilson's, as if each object
 	// were a trial (Boyd, Eng and Page 2013).
-	objects := float64(countObjects(images))
+	objects := effectiveObjects(rankings)
 	lower, upper := statistics.Wilson(value*objects, objects)
 	interval := percentiles(resample(weightsOf(images), mean))
 	return &Estimate{Value: value, Interval: [2]float64{min(interval[0], lower), max(interval[1], upper)}}
+}
+
+// effectiveObjects returns the number of trials whose rate is as precise as a mean over the classes. A rare
+// class lowers it, because each class has the same weight.
+func effectiveObjects(rankings []*ranking) float64 {
+	variance := lists.SumOf(rankings, func(r *ranking) float64 {
+		return 1 / float64(lists.SumOf(r.objects, func(o objectCount) int { return o.count }))
+	})
+	return float64(len(rankings)*len(rankings)) / variance
 }
 
 func countObjects(images []Scored) int {
@@ -71,7 +80,7 @@ func countObjects(images []Scored) int {
 // Comparison is the paired bootstrap of two detectors' mean AP.
 type Comparison struct {
 	Old, New float64
-	// Loss is the 95 % interval of Old minus New.
+	// Loss is the 95 % interval of Old minus New. Its upper end also allows for losses that so few objects cannot show.
 	Loss [2]float64
 	// P is the share of the resamples in which the new detector has lost no more than the margin.
 	P float64
@@ -98,5 +107,9 @@ func Compare(old, fresh []Scored) *Comparison {
 	c.Old, _ = meanPrecision(oldRankings, weights)
 	c.New, _ = meanPrecision(newRankings, weights)
 	c.P = float64(lists.Count(losses, func(loss float64) bool { return loss <= lossMargin })) / float64(len(losses))
+
+	// No resample has a difference that these images happen to lack. Wilson's interval of zero events bounds it.
+	_, unseen := statistics.Wilson(0, effectiveObjects(oldRankings))
+	c.Loss[1] = max(c.Loss[1], min(1, c.Old-c.New+unseen))
 	return c
 }

@@ -4,7 +4,7 @@ import "hone/internal/lists"
 
 // A class has vanished if it had minOfClass detections, and keeps under one in keptOneIn.
 const (
-	minOfClass = 10
+	minOfClass = 6
 	keptOneIn  = 10
 )
 
