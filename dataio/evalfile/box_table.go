@@ -14,7 +14,7 @@ import (
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/internal/lists"
-	"hone/media/annotation"
+	"hone/media/detection"
 )
 
 // This file reads a table with a row for each detection, such as that of YOLOv5's pandas().xyxy with a column for the file.
@@ -62,17 +62,16 @@ func (r *reading) readBoxTable(ctx context.Context, table *tablefile.TableFile) 
 	positions := lists.Map(columns.all(), func(name string) int { return slices.Index(cells[0], name) })
 	var detections []groundtruth.Detection
 	for i, row := range cells[1:] {
-		detection, err := r.parseDetection(truth, lists.Map(positions, func(position int) string { return row[position] }))
+		found, err := r.parseDetection(truth, lists.Map(positions, func(position int) string { return row[position] }))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", table.Position(int64(i+1)), err)
 		}
-		if detection != nil {
-			detections = append(detections, *detection)
+		if found != nil {
+			detections = append(detections, *found)
 		}
 	}
 
-	isInPixels := func(d groundtruth.Detection) bool { return max(d.Box.X+d.Box.Width, d.Box.Y+d.Box.Height) > 1.5 }
-	if len(detections) > 0 && !slices.ContainsFunc(detections, isInPixels) {
+	if detection.AreFractions(truth.Images(detections)) {
 		return nil, errors.New("its boxes are fractions of the image: write them in pixels of the original image")
 	}
 	r.resolveDetected(truth, detections)
@@ -99,7 +98,7 @@ func (r *reading) parseDetection(truth *groundtruth.Set, cells []string) (*groun
 		}
 		numbers = append(numbers, number)
 	}
-	box := annotation.Box{X: numbers[1], Y: numbers[2], Width: numbers[3] - numbers[1], Height: numbers[4] - numbers[2]}
+	box := detection.FromCorners(numbers[1], numbers[2], numbers[3], numbers[4])
 	if box.Width < 0 || box.Height < 0 {
 		return nil, errors.New("its box ends before it begins: xmax and ymax are the right and bottom edges")
 	}

@@ -16,6 +16,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/media/annotation"
+	"hone/media/detection"
 )
 
 // This file reads COCO's results format: a JSON list of detections, which Detectron2, MMDetection and Ultralytics write.
@@ -70,7 +71,7 @@ func (r *reading) readDetections() (*summary.Summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkBoxFormat(truth, detections); err != nil {
+	if err := detection.CheckLayout(truth.Images(detections)); err != nil {
 		return nil, err
 	}
 	if err := r.nameCategories(truth, detections, namesFiles); err != nil {
@@ -206,35 +207,6 @@ func findImage(truth *groundtruth.Set, file string) (int, error) {
 	return truth.Find(path.Base(file))
 }
 
-// checkBoxFormat rejects boxes that fit the objects much better in another format than COCO's.
-func checkBoxFormat(truth *groundtruth.Set, detections []groundtruth.Detection) error {
-	const remedy = "COCO's bbox is [left, top, width, height], in pixels of the original image"
-	isInPixels := func(d groundtruth.Detection) bool { return max(d.Box.X, d.Box.Y, d.Box.Width, d.Box.Height) > 1.5 }
-	if len(detections) > 0 && !slices.ContainsFunc(detections, isInPixels) {
-		return errors.New("its boxes are fractions of the image, but " + remedy)
-	}
-
-	asCorners := slices.Clone(detections)
-	asCentres := slices.Clone(detections)
-	for i, d := range detections {
-		asCorners[i].Box.Width -= d.Box.X
-		asCorners[i].Box.Height -= d.Box.Y
-		asCentres[i].Box.X -= d.Box.Width / 2
-		asCentres[i].Box.Y -= d.Box.Height / 2
-	}
-
-	// The many boxes of an untrained model hit some objects in any format.
-	objects := lists.SumOf(truth.Examples, func(e groundtruth.Example) int { return len(e.Objects) })
-	convincing := max(10, objects/3, 3*len(truth.BestDetections(detections)))
-	switch {
-	case len(truth.BestDetections(asCorners)) >= convincing:
-		return errors.New("its boxes seem to be [left, top, right, bottom], but " + remedy)
-	case len(truth.BestDetections(asCentres)) >= convincing:
-		return errors.New("its boxes seem to begin with their centres, but " + remedy)
-	}
-	return nil
-}
-
 // nameCategories replaces the ID of each detection's category by its class. The objects that the detections overlap
 // confirm the numbering.
 func (r *reading) nameCategories(truth *groundtruth.Set, detections []groundtruth.Detection, namesFiles bool) error {
@@ -273,8 +245,12 @@ func detectedClasses(detections []groundtruth.Detection) []string {
 // resolveDetected replaces each detection's name or number by its class.
 func (r *reading) resolveDetected(truth *groundtruth.Set, detections []groundtruth.Detection) {
 	var votes summary.Votes
-	for object, i := range truth.BestDetections(detections) {
-		votes.Add(detections[i].Class, object.Class)
+	for _, image := range truth.Images(detections) {
+		for i, object := range image.Objects {
+			if best := detection.Best(image.Found, &image.Objects[i]); best >= 0 {
+				votes.Add(image.Found[best].Class, object.Class)
+			}
+		}
 	}
 	meanings := r.reader.ResolveClasses(detectedClasses(detections), votes, &r.results.Remarks)
 	for i := range detections {

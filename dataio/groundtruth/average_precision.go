@@ -26,12 +26,18 @@ var thresholds = []float64{0.5, 0.55, 0.6, 0.65, 0.7, 0.75, 0.8, 0.85, 0.8999999
 // Figures names the values of [Set.AveragePrecision]: the mean over all thresholds, and the AP at 0.5 and at 0.75.
 var Figures = []string{"AP50-95", "AP50", "AP75"}
 
-// AveragePrecision returns the [Figures] of each class that has objects.
-func (s *Set) AveragePrecision(detections []Detection) map[string][]float64 {
+// Images returns each example's objects with its detections.
+func (s *Set) Images(detections []Detection) []detection.Image {
 	images := lists.Map(s.Examples, func(e Example) detection.Image { return detection.Image{Objects: e.Objects} })
 	for _, d := range detections {
 		images[d.Example].Found = append(images[d.Example].Found, detection.Detection{Class: d.Class, Box: d.Box, Score: d.Score})
 	}
+	return images
+}
+
+// AveragePrecision returns the [Figures] of each class that has objects.
+func (s *Set) AveragePrecision(detections []Detection) map[string][]float64 {
+	images := s.Images(detections)
 
 	// The image's ID breaks a tie of scores.
 	order := lists.Indices(len(images))
@@ -55,23 +61,4 @@ func (s *Set) AveragePrecision(detections []Detection) map[string][]float64 {
 		figures[class] = []float64{mean, values[0], values[slices.Index(thresholds, 0.75)]}
 	}
 	return figures
-}
-
-// BestDetections returns, for each object, the position of the detection of any class that overlaps it by half and has
-// the highest score. It omits the objects without one.
-func (s *Set) BestDetections(detections []Detection) map[*annotation.Object]int {
-	best := map[*annotation.Object]int{}
-	for i, d := range detections {
-		objects := s.Examples[d.Example].Objects
-		for j := range objects {
-			object := &objects[j]
-			if object.Crowd || detection.Overlap(d.Box, object) < detection.MinOverlap {
-				continue
-			}
-			if earlier, ok := best[object]; !ok || d.Score > detections[earlier].Score {
-				best[object] = i
-			}
-		}
-	}
-	return best
 }

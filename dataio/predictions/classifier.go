@@ -1,12 +1,8 @@
 package predictions
 
 import (
-	"bytes"
 	"context"
-	"encoding/csv"
 	"errors"
-	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -216,10 +212,7 @@ func (t *tally) classify(table *Table, answers map[string]spelling, columns []st
 	}
 
 	table.Findings = Findings{HasClasses: true, AreScoresByClass: t.areScoresByClass, Orders: orders, Numbering: numbering.Classes}
-	if numbering.Source != "" && numbering.Source != byNames {
-		first := slices.Min(lists.SortedKeys(numbering.Classes))
-		table.Note = fmt.Sprintf("The classes are numbered as in %s: %d is %s.", numbering.Source, first, numbering.Classes[first])
-	}
+	table.Note = describeNumbering(numbering)
 	return classes
 }
 
@@ -246,9 +239,5 @@ func (t *Table) WriteCSV(path string) error {
 		cells := lists.Map(further, func(name string) string { return prediction.further[name] })
 		lines = append(lines, append([]string{image, prediction.Class}, cells...))
 	}
-	var content bytes.Buffer
-	if err := csv.NewWriter(&content).WriteAll(lines); err != nil {
-		return err
-	}
-	return os.WriteFile(path, content.Bytes(), 0o600)
+	return writeCSV(path, lines)
 }

@@ -361,19 +361,6 @@ func TestATablePastALimitIsRefused(t *testing.T) {
 	}
 }
 
-func TestADetectorsImageCountsByItsScoreNearestToOneHalf(t *testing.T) {
-	dir := write(t, map[string]string{"x.json": `[{"image_id": "a", "category_id": 1, "bbox": [1, 1, 1, 1], "score": 0},
-		{"image_id": 0, "category_id": 1, "bbox": [0, 5, 1, 9], "score": 1},
-		{"image_id": 0, "category_id": 1, "bbox": [0, 5, 1, 9], "score": 0.25}]`})
-	source := Source{Find: ByName([]string{"a.png", "0.png", "1.png"})}
-
-	table, err := source.ReadDetector(t.Context(), filepath.Join(dir, "x.json"))
-
-	if got := describe(table, err); got != "0=/0.5 a=/1" {
-		t.Error(got)
-	}
-}
-
 func FuzzAnyTableIsReadOrRefused(f *testing.F) {
 	f.Add("file,index,prob\na.png,[1 2],\"tensor([0.7, 0.2])\"\n")
 	f.Add(`{"a.png": [{"label": "cat", "score": 0.7}], "b.png": {"p_cat": 1}}`)

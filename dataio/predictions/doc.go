@@ -1,4 +1,5 @@
-// Package predictions reads what a model has made of images that have no labels: a class and a margin for each image.
+// Package predictions reads what a model has made of images that have no labels: a class and a margin for each image, or its
+// boxes.
 //
 //	file or folder ─▶ rows ─▶ each image's two best scores ─▶ classes
 //
@@ -10,7 +11,7 @@
 //   - classifier.go, ranking.go: [Classifier], which keeps a few numbers for each image
 //   - margins.go, numbering.go: the margins, and the classes for which numbers stand
 //   - refusals.go: what an ambiguous table lacks
-//   - detector.go: [Source.ReadDetector]
+//   - detector.go, boxes.go: [Detector], and the ways in which a row states a box
 //
 // # Failures
 //

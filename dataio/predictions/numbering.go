@@ -17,6 +17,35 @@ import (
 // byNames is the source of the numbering in which a class such as 7 has the number 7.
 const byNames = "their names"
 
+// numberedByNames returns the numbering of the classes whose names are numbers.
+func numberedByNames(classes []string) summary.Numbering {
+	names := summary.Numbering{Source: byNames, Classes: map[int]string{}}
+	for _, class := range classes {
+		if number, err := strconv.Atoi(class); err == nil {
+			names.Classes[number] = class
+		}
+	}
+	return names
+}
+
+// meaningOf returns a numbering in the form in which the votes compare it.
+func meaningOf(numbering summary.Numbering, classes *summary.Classes) map[string]string {
+	meaning := map[string]string{}
+	for number, class := range numbering.Classes {
+		meaning[strconv.Itoa(number)] = classes.Spell(class)
+	}
+	return meaning
+}
+
+// describeNumbering returns "" if a table's classes are names.
+func describeNumbering(numbering summary.Numbering) string {
+	if numbering.Source == "" || numbering.Source == byNames {
+		return ""
+	}
+	first := slices.Min(lists.SortedKeys(numbering.Classes))
+	return fmt.Sprintf("The classes are numbered as in %s: %d is %s.", numbering.Source, first, numbering.Classes[first])
+}
+
 // numberOf returns the number that a spelling may be.
 func (t *tally) numberOf(class spelling) (number int, isNumber bool) {
 	number, isNumber = summary.ClassNumber(class.text)
@@ -62,12 +91,7 @@ func (t *tally) candidates(mayBeNames bool) []candidate {
 	}
 
 	if mayBeNames {
-		names := summary.Numbering{Source: byNames, Classes: map[int]string{}}
-		for _, class := range slices.Concat(t.Others, t.own) {
-			if number, err := strconv.Atoi(class); err == nil {
-				names.Classes[number] = class
-			}
-		}
+		names := numberedByNames(slices.Concat(t.Others, t.own))
 		all = append(all, candidate{Numbering: names, order: byNames, isUnusual: len(t.Stated) > 0})
 	}
 	if len(t.Stated) > 0 {
@@ -87,7 +111,7 @@ func (t *tally) candidates(mayBeNames bool) []candidate {
 }
 
 // narrowed returns the candidates that fit, or all of them if none does.
-func narrowed(all []candidate, fits func(candidate) bool) []candidate {
+func narrowed[T any](all []T, fits func(T) bool) []T {
 	if fitting := lists.Filter(all, fits); fitting != nil {
 		return fitting
 	}
@@ -144,17 +168,13 @@ func (t *tally) chooseByLabels(
 			votes.Add(strconv.Itoa(number), t.classes.Spell(t.LabelOf(image)))
 		}
 	}
-	meaningOf := func(c candidate) map[string]string {
-		meaning := map[string]string{}
-		for number, class := range c.Classes {
-			meaning[strconv.Itoa(number)] = t.classes.Spell(class)
-		}
-		return meaning
+	isPreferred := func(a, b candidate) bool {
+		return votes.Prefer(meaningOf(a.Numbering, &t.classes), meaningOf(b.Numbering, &t.classes))
 	}
 
 	best := possible[0]
 	for _, other := range possible {
-		if votes.Prefer(meaningOf(other), meaningOf(best)) {
+		if isPreferred(other, best) {
 			best = other
 		}
 	}
@@ -162,7 +182,7 @@ func (t *tally) chooseByLabels(
 	// If the labels have decided for an earlier model and do not for this one, it is poor in either order.
 	isSettled := t.Known.Numbering != nil || len(t.Stated) > 0 || (t.Known.HasClasses && hasLabels)
 	for _, other := range possible {
-		if votes.Prefer(meaningOf(best), meaningOf(other)) {
+		if isPreferred(best, other) {
 			continue
 		}
 		isLessLikely := other.isUnusual && !best.isUnusual

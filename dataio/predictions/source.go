@@ -30,6 +30,7 @@ const (
 
 var (
 	errNoRows   = errors.New("it has no rows with columns: write a row for each image, with the columns file and prediction")
+	errNoFiles  = errors.New("it has neither one table nor a file for each image: write one table, such as predictions.csv")
 	errTooLarge = errors.New("it has over 1 GiB: write only each image's best classes or objects")
 	errTooLong  = errors.New("one JSON value, or its first 200 lines, have over 32 MiB: " +
 		"write only each image's best classes or objects, as CSV or JSON lines")
@@ -88,6 +89,8 @@ type scanner struct {
 	Source
 	layouts layouts
 	visit   func(row) error
+	// scanText reads a text file that is named after an image.
+	scanText func(io.Reader) error
 
 	// image is set while the file is that of one image.
 	image string
@@ -101,7 +104,9 @@ type scanner struct {
 }
 
 func newScanner(source Source, classes *summary.Classes, visit func(row) error) *scanner {
-	return &scanner{Source: source, layouts: layouts{rename: source.Rename, classes: classes}, visit: visit}
+	s := &scanner{Source: source, layouts: layouts{rename: source.Rename, classes: classes}, visit: visit}
+	s.scanText = s.scanRanks
+	return s
 }
 
 // scan reads a table, or a folder with a file for each image.
@@ -145,11 +150,13 @@ func (s *scanner) scanFolder(ctx context.Context, dir string) error {
 		}
 		return nil
 	})
-	if err != nil || s.rows > 0 {
+	switch {
+	case err != nil || s.rows > 0:
 		return err
+	case others == nil:
+		return errNoFiles
 	}
-	return fmt.Errorf("it has neither one table nor a file for each image%s: write one table, such as predictions.csv",
-		humanize.Optional(", but %s", shown(others)))
+	return fmt.Errorf("it has neither one table nor a file for each image, but %s: write one table, such as predictions.csv", shown(others))
 }
 
 func (s *scanner) scanFile(ctx context.Context, name string) error {
@@ -190,7 +197,7 @@ func (s *scanner) scanFile(ctx context.Context, name string) error {
 	case extension == ".json" || extension == ".jsonl" || extension == ".ndjson":
 		return s.scanJSON(text)
 	case extension == ".txt" && s.image != "":
-		return s.scanRanks(text)
+		return s.scanText(text)
 	case extension == ".csv" || extension == ".tsv" || extension == ".txt":
 		return s.scanDelimited(text)
 	}

@@ -113,7 +113,7 @@ func (t *Runner) RunPredict(ctx context.Context, model, images, results string) 
 		return filepath.Join(results, tables[0]), nil
 	case len(tables) == 0 && len(all) == 1: // such as a folder of YOLO labels
 		return all[0], nil
-	case len(all) > 0 && t.Script.Format == "imagefolder": // it may have a file for each image
+	case slices.Contains([]string{"imagefolder", "yolo", "coco"}, t.Script.Format): // it may have a file for each image
 		return results, nil
 	}
 	return "", t.KeyErrorf("predict: the command has left %d tables in {results}: write one, such as predictions.csv",
