@@ -62,15 +62,16 @@ func (n *Night) Version() string {
 
 // NightPhotographs says what a night did with the camera's photographs.
 type NightPhotographs struct {
-	Dataset      string `json:"dataset,omitempty" doc:"Their dataset version. Omitted if there were no new ones"`
-	Imported     int64  `json:"imported"`
-	Changed      bool   `json:"changed,omitempty" doc:"They are unlike those of the earlier nights"`
-	FitsCamera   bool   `json:"fits_camera,omitempty" doc:"The camera was fitted to them"`
-	AskedLabels  int    `json:"asked_labels,omitempty"`
-	Budget       int    `json:"budget,omitempty" doc:"The key ask. Later nights repay the labels that a night has asked for beyond it"`
-	CanMeasure   bool   `json:"can_measure,omitempty" doc:"The project has the command predict"`
-	Answers      int    `json:"answers,omitempty" doc:"The answers for recent photographs that measure production"`
-	LastAnswered string `json:"last_answered,omitempty" format:"date" doc:"The day of the newest photograph with an answer"`
+	Dataset       string `json:"dataset,omitempty" doc:"Their dataset version. Omitted if there were no new ones"`
+	Imported      int64  `json:"imported"`
+	Changed       bool   `json:"changed,omitempty" doc:"They are unlike those of the earlier nights"`
+	FitsCamera    bool   `json:"fits_camera,omitempty" doc:"The camera was fitted to them"`
+	AskedLabels   int    `json:"asked_labels,omitempty"`
+	Budget        int    `json:"budget,omitempty" doc:"The key ask. Later nights repay the labels that a night has asked for beyond it"`
+	CanMeasure    bool   `json:"can_measure,omitempty" doc:"The project has the command predict"`
+	Answers       int    `json:"answers,omitempty" doc:"The answers for recent photographs that measure production"`
+	NeededAnswers int    `json:"needed_answers,omitempty" doc:"The answers that a figure needs. Omitted if no answer can measure the models"`
+	LastAnswered  string `json:"last_answered,omitempty" format:"date" doc:"The day of the newest photograph with an answer"`
 
 	DarkSites []DarkSite `json:"dark_sites,omitempty"`
 }
@@ -82,7 +83,7 @@ type DarkSite struct {
 	IsDim      bool   `json:"dim,omitempty" doc:"It still sends photographs"`
 }
 
-// Lead is the accuracy of a classifier minus that of the models in production, on people's weighted answers.
+// Lead is a model's accuracy or mAP50 minus that of the models in production, on people's weighted answers.
 type Lead struct {
 	Value    float64    `json:"value"`
 	Interval [2]float64 `json:"interval" doc:"The 95% confidence interval"`
@@ -114,6 +115,7 @@ type NightModel struct {
 
 	Companions  map[string]string `json:"companions,omitempty" doc:"The digests of the further files that belong to a model file, by name"`
 	StartedFrom string            `json:"started_from,omitempty" doc:"The model that the training command has got as {production}"`
+	Threshold   *float64          `json:"threshold,omitempty" doc:"For a detector: the score from which its boxes have the best F1 on the fixed set"`
 }
 
 // ModelFigure is a model's result on one evaluation set, or that of the models in production on some days' photographs.
@@ -125,12 +127,13 @@ type ModelFigure struct {
 	Metric        string      `json:"metric,omitempty" doc:"Omitted for accuracy"`
 	LowerIsBetter bool        `json:"lower_is_better,omitempty"`
 	Value         float64     `json:"value"`
-	Interval      *[2]float64 `json:"interval,omitempty" doc:"The 95% confidence interval of an accuracy"`
+	Interval      *[2]float64 `json:"interval,omitempty" doc:"The 95% confidence interval of an accuracy or an mAP50"`
 	Examples      int64       `json:"examples" doc:"0 if the trainer reports only totals"`
 
-	FirstDay string  `json:"first_day,omitempty" format:"date" doc:"With random: the first day of the photographs"`
-	LastDay  string  `json:"last_day,omitempty" format:"date"`
-	None     float64 `json:"none,omitempty" doc:"With random: the share of the photographs that show none of the classes. They count as failures"`
+	FirstDay  string  `json:"first_day,omitempty" format:"date" doc:"With random: the first day of the photographs"`
+	LastDay   string  `json:"last_day,omitempty" format:"date"`
+	None      float64 `json:"none,omitempty" doc:"With random: the share of the photographs that show none of the classes. They count as failures"`
+	Corrected int     `json:"corrected,omitempty" doc:"With random: the answers that began as a model's boxes, and so may flatter it"`
 }
 
 // NightComparison compares a night's model with an earlier one, in one measure on one set.
@@ -168,7 +171,7 @@ type LoopChange struct {
 type LoopSummary struct {
 	Name       string       `json:"name" example:"signs-nightly"`
 	Production *NightModel  `json:"production,omitempty"`
-	Figure     *ModelFigure `json:"figure,omitempty" doc:"Production's accuracy on recent photographs, or else that model's result on the fixed set"`
+	Figure     *ModelFigure `json:"figure,omitempty" doc:"Production's result on recent photographs, or else that model's result on the fixed set"`
 	Last       *Night       `json:"last_night,omitempty"`
 
 	Why      string     `json:"why" doc:"Which model is in production, and why"`

@@ -205,8 +205,8 @@ func auditLoop(c *cli.Context, argument string) error {
 			if result.Asked < count {
 				fmt.Fprintf(w, "Only %s can be audited.\n", humanize.Count(result.Asked, "recent photograph"))
 			}
-			fmt.Fprintf(w, "Asked for %s; to answer, sort the files in %s. The next night counts the answers.\n",
-				humanize.Count(result.Asked, "label"), result.Sorting)
+			fmt.Fprintf(w, "Asked for %s%s. The next night counts the answers.\n",
+				humanize.Count(result.Asked, "label"), humanize.Optional("; to answer, sort the files in %s", result.Sorting))
 		})
 	})
 }

@@ -50,9 +50,8 @@ type Audited struct {
 // Audit asks for the labels of up to count random recent photographs, and calls show.
 func Audit(ctx context.Context, options workspace.Options, count int, show func(*Audited) error) error {
 	return openByDay(ctx, options, workspace.ForLoop, func(ctx context.Context, s *session, l *steps.Loop) error {
-		if !l.Settings.IsClassifier {
-			return s.ws.KeyErrorf("an audit measures a classifier, which needs format: imagefolder, predict, " +
-				"and photographs under nightly")
+		if !l.Settings.IsScored {
+			return s.ws.KeyErrorf("an audit measures a classifier or a detector of boxes, and needs predict, and photographs under nightly")
 		}
 		asked, err := l.Audit(ctx, count)
 		if err != nil {

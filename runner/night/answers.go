@@ -19,7 +19,6 @@ import (
 // readAnswers returns the usable ones of some labelled photographs in the project's format. It returns nil if they name no
 // class or text, because no reader accepts such a folder. No answer may stop the loop.
 func readAnswers(s *session, photographs []*plan.Photograph) (*labelled.Set, error) {
-	// To a detector, an image with none of the classes is a background.
 	var usable, unsuitable, undecodable []*plan.Photograph
 	isTaken := map[string]bool{}
 	for _, p := range photographs {
@@ -29,7 +28,7 @@ func readAnswers(s *session, photographs []*plan.Photograph) (*labelled.Set, err
 			undecodable = append(undecodable, p)
 		case labelled.CheckAnswer(s.ws.Script.Format, *p.Answer) != nil:
 			unsuitable = append(unsuitable, p)
-		case !p.Answer.None || s.isDetector():
+		case !p.Answer.None || s.task.hasBackgrounds:
 			usable = append(usable, p)
 		}
 		isTaken[p.Path] = true
@@ -54,7 +53,7 @@ func readAnswers(s *session, photographs []*plan.Photograph) (*labelled.Set, err
 	}
 
 	set, err := labelled.Read(dir, s.ws.Reading(""))
-	if errors.Is(err, labelled.ErrNoLabels) || (err == nil && s.isDetector() && len(set.Classes) == 0) {
+	if errors.Is(err, labelled.ErrNoLabels) || (err == nil && s.task.hasBackgrounds && len(set.Classes) == 0) {
 		return nil, nil
 	}
 	return set, err

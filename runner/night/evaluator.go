@@ -1,6 +1,7 @@
 package night
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
+	"hone/runner/training/trainer"
 	"hone/runner/workspace"
 	"hone/verdicts"
 )
@@ -47,12 +49,21 @@ func (e *evaluator) Edition(ctx context.Context, number int) string {
 }
 
 func (e *evaluator) OnFixedSet(ctx context.Context, model steps.Model, edition int) (examples int64, _ error) {
+	path, on, err := e.predictFixedSet(ctx, model, edition)
+	if err != nil {
+		return 0, err
+	}
+	return e.ws.Trainer.PostPredictions(ctx, model.Night.Model.Name, path, on)
+}
+
+// predictFixedSet applies a model to an edition of the fixed set. It returns the path of the results, and how to read them.
+func (e *evaluator) predictFixedSet(ctx context.Context, model steps.Model, edition int) (string, *trainer.Labelled, error) {
 	on := e.ws.Trainer.ProjectSet(ctx, e.fixed.name, edition)
 	dir := filepath.Join(e.stateDir, "fixed-set")
 	defer filetree.RemoveAll(dir) //nolint:errcheck // the next call removes what is left
 	images, err := files.LinkTests(e.fixed.examples, on.GroundTruth, dir)
 	if err != nil {
-		return 0, err
+		return "", nil, err
 	}
 	on.Original = images.Original
 	on.Classes = model.Classes
@@ -62,58 +73,23 @@ func (e *evaluator) OnFixedSet(ctx context.Context, model steps.Model, edition i
 		err = fmt.Errorf("%w\nThe command predict got only %s. If the model needs further files, name their folder "+
 			"under nightly: model. To train again, delete %s", err, e.ws.Nightly.Model, e.ws.Path(e.results.OfNight(e.day)))
 	}
-	if err == nil && e.isClassifier() && len(images.Classes) > 0 {
-		on.HasClassNames = true
-		path, err = e.writeClasses(ctx, model, path, images.Classes)
+	if err != nil || len(images.Classes) == 0 {
+		return path, on, err
 	}
-	if err != nil {
-		return 0, err
-	}
-	return e.ws.Trainer.PostPredictions(ctx, model.Night.Model.Name, path, on)
+	table, err := e.task.onFixedSet(e, ctx, model, path, fixedImages{images, edition})
+	on.HasClassNames = table != ""
+	return cmp.Or(table, path), on, err
 }
 
-// Predict fails on an unusable table only in a check. A night can do without the table, and its labels are then random.
-func (e *evaluator) Predict(
-	ctx context.Context, model steps.Model, photographs plan.Log,
-) (map[*plan.Photograph]plan.Prediction, error) {
+func (e *evaluator) Predict(ctx context.Context, model steps.Model, photographs plan.Log) (predicted, error) {
+	if e.task.onPhotographs == nil {
+		return nil, nil
+	}
 	path, photographs, err := e.predictReadable(ctx, model.Night, photographs)
 	if err != nil || len(photographs) == 0 {
 		return nil, err
 	}
-
-	nameOf := func(p *plan.Photograph) string { return filepath.Base(p.Path) }
-	images := map[string]string{}
-	for _, p := range photographs {
-		images[nameOf(p)] = ""
-	}
-	table, err := e.readTable(ctx, model, path, images)
-	hasClasses := err == nil && table.Unclear == nil && e.isClassifier()
-	switch {
-	case ctx.Err() != nil:
-		return nil, ctx.Err()
-	case e.isCheck && e.isClassifier() && !hasClasses:
-		return nil, e.tableError(path, table, err)
-	case err != nil:
-		e.ws.WarnOnce("unread predictions", fmt.Sprintf("%v. So the labels are random, and measure no model.",
-			e.tableError(path, table, err)))
-		return nil, nil
-	case e.isClassifier() && !hasClasses:
-		e.ws.WarnOnce("no classes", fmt.Sprintf("%v. Until then, the answers measure no model.", e.tableError(path, table, nil)))
-	case e.isClassifier() && len(table.ByImage) < len(images):
-		e.ws.WarnOnce("omitted photographs", fmt.Sprintf("predict: its table lacks %d of %s. Each counts as a failure.",
-			len(images)-len(table.ByImage), humanize.Count(len(images), "photograph")))
-	}
-
-	byPhotograph := map[*plan.Photograph]plan.Prediction{}
-	for _, p := range photographs {
-		found := table.ByImage[nameOf(p)]
-		prediction := plan.Prediction{Class: found.Class, Margin: found.Margin}
-		if hasClasses {
-			prediction.Model = model.Night.Model.Name
-		}
-		byPhotograph[p] = prediction
-	}
-	return byPhotograph, nil
+	return e.task.onPhotographs(e, ctx, model, path, photographs)
 }
 
 func (e *evaluator) IsTrainedOn(ctx context.Context, night *api.Night, evalSet string) (bool, error) {

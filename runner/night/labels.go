@@ -66,16 +66,19 @@ func (q *labelQueue) Ask(ctx context.Context, name string, photographs plan.Log,
 	})
 	question := api.LabelQuestion{Name: name, Dataset: examples[0].Dataset, Version: examples[0].Version}
 	question.Classes = offeredClasses(q.ws.Project, model)
+	question.Boxes = q.task.asksForBoxes
+	names := lists.Map(examples, func(e queuename.Example) string { return e.Name })
 
 	request, err := q.ws.Client.RequestLabels(ctx, q.name, api.NewLabelRequest{
 		LabelQuestion: question,
-		Examples:      lists.Map(examples, func(e queuename.Example) string { return e.Name }),
+		Examples:      names,
+		Predictions:   draftsOf(photographs, names, question.Classes),
 	})
 	switch {
 	case err != nil:
-	case q.isDetector():
+	case q.task.asksForBoxes:
 		q.notef("To draw the boxes in Label Studio: hone label export tasks.json --tool rectangle")
-	case q.ws.Script.Format == "imagefolder": // a folder can state only a class
+	case q.task.isSorted:
 		err = q.offerForSorting(ctx, request.Examples, question.Classes, photographs)
 	}
 	return request.Total, err

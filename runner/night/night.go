@@ -75,6 +75,9 @@ func Play(ctx context.Context, options Options, show func(*Result) error) error 
 			s.notef("The check does not run on_promotion.")
 			l.Settings.HasOnPromotion = false
 		}
+		if advice := s.task.advise(s.ws.Project); advice != "" && l.History.Standing.Production() == nil {
+			s.notef("%s", advice)
+		}
 		return play(ctx, s, l, options.Turn, show)
 	})
 }

@@ -21,6 +21,7 @@ import (
 type session struct {
 	ws   *workspace.Workspace
 	data *userdata.Data
+	task *task
 	// name is that of the loop. day is that of the night, or "" for a person's action.
 	name, day string
 	isCheck   bool
@@ -50,11 +51,6 @@ func (s *session) images(name string) files.Images {
 
 func (s *session) embeddings() files.Embeddings {
 	return files.Embeddings{Dir: filepath.Join(s.stateDir, "embeddings"), Encoder: s.ws.Nightly.Encoder}
-}
-
-// isDetector reports whether the model finds objects.
-func (s *session) isDetector() bool {
-	return s.ws.Script.Format == "yolo" || s.ws.Script.Format == "coco"
 }
 
 // readProject reads a project that has the key nightly.
@@ -90,6 +86,7 @@ func open(
 
 	return workspace.Open(ctx, opening, func(ctx context.Context, ws *workspace.Workspace) error {
 		s := &session{ws: ws, data: userdata.New(ws), name: ws.LoopName(), day: day, isCheck: isCheck}
+		s.task = taskOf(ws.Project)
 		s.stateDir = project.StateDir + "/night"
 		s.results.Dir = project.ResultsDir(s.name)
 		if isCheck {
@@ -109,7 +106,7 @@ func open(
 		if err != nil {
 			return err
 		}
-		return use(ctx, s, &steps.Loop{World: newWorld(s), Settings: settingsOf(ws.Project), History: stored})
+		return use(ctx, s, &steps.Loop{World: newWorld(s), Settings: settingsOf(ws.Project, s.task), History: stored})
 	})
 }
 
@@ -131,11 +128,14 @@ func newWorld(s *session) steps.World {
 	}
 }
 
-func settingsOf(p *project.Project) plan.Settings {
+func settingsOf(p *project.Project, t *task) plan.Settings {
+	isScored := t.isScored && p.Nightly.Photographs != "" && p.Predict != ""
 	return plan.Settings{
+		Task:           t.rules,
 		Ask:            p.Nightly.Ask,
 		Encoder:        p.Nightly.Encoder,
-		IsClassifier:   p.Script.Format == "imagefolder" && p.Nightly.Photographs != "" && p.Predict != "",
+		IsScored:       isScored,
+		HasTeacher:     isScored && t.hasTeacher,
 		Keep:           p.Nightly.Keep,
 		ClassFactor:    p.ClassFactor(),
 		Space:          spaceDigest(p),

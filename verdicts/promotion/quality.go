@@ -2,6 +2,7 @@ package promotion
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"hone/api"
@@ -67,21 +68,25 @@ func DescribeFigure(f *api.ModelFigure) string {
 	if f.Metric != "" {
 		text = f.Metric + " " + Format(f.Metric, f.Value)
 	}
+	interval := ""
 	if f.Interval != nil && f.Interval[0] < f.Interval[1] { // an audit may have covered all photographs
-		text += fmt.Sprintf(" (%s to %s)", Format(f.Metric, f.Interval[0]), Format(f.Metric, f.Interval[1]))
+		interval = fmt.Sprintf(" (%s to %s)", Format(f.Metric, f.Interval[0]), Format(f.Metric, f.Interval[1]))
+	}
+	days := f.FirstDay
+	if f.LastDay != f.FirstDay {
+		days += " to " + f.LastDay
 	}
 
 	switch {
+	case f.Random && f.Metric != "":
+		text += fmt.Sprintf(" on %s of %s%s", humanize.Count(f.Examples, "random photograph"), days,
+			strings.Replace(interval, "(", "(95% interval: ", 1))
 	case f.Random:
-		days := f.FirstDay
-		if f.LastDay != f.FirstDay {
-			days += " to " + f.LastDay
-		}
-		text += fmt.Sprintf(" on the photographs of %s, from %s", days, humanize.Count(f.Examples, "random answer"))
+		text += fmt.Sprintf("%s on the photographs of %s, from %s", interval, days, humanize.Count(f.Examples, "random answer"))
 	case f.Examples > 0:
-		text += " on the " + humanize.Count(f.Examples, "example") + " of the fixed set"
+		text += interval + " on the " + humanize.Count(f.Examples, "example") + " of the fixed set"
 	default:
-		text += " on the fixed set"
+		text += interval + " on the fixed set"
 	}
 	if !f.Random && !f.Measured {
 		text += ", as the trainer reports"
@@ -102,39 +107,44 @@ func (s *Standing) describeQuality(f *api.ModelFigure) string {
 		return text + humanize.Optional(" Recent photographs give no figure, because %s.", whyNoFigure(s.LastDecided()))
 	}
 
-	text = "The models in production had " + text + describeNone(f)
+	text = "The models in production had " + text + describeAnswers(f)
 	if figures := datedFigures(s.LastDecided()); len(figures) > 1 {
-		text += fmt.Sprintf(" Since the photographs changed: %s.%s", DescribeFigure(&figures[1]), describeNone(&figures[1]))
+		text += fmt.Sprintf(" Since the photographs changed: %s.%s", DescribeFigure(&figures[1]), describeAnswers(&figures[1]))
 	} else if change != nil && change.Day > f.FirstDay {
 		text += fmt.Sprintf(" The photographs changed around %s, and have too few answers since.", change.Day)
 	}
 	return text
 }
 
-func describeNone(f *api.ModelFigure) string {
-	if f.None == 0 {
-		return ""
+func describeAnswers(f *api.ModelFigure) string {
+	switch {
+	case f.None > 0:
+		return fmt.Sprintf(" %s of them show none of the classes, and count as failures.", Format("", f.None))
+	case f.Corrected > 0:
+		return fmt.Sprintf(" %d of the answers began as predicted boxes, so the figure may be too high.", f.Corrected)
 	}
-	return fmt.Sprintf(" %s of them show none of the classes, and count as failures.", Format("", f.None))
+	return ""
 }
 
 // whyNoFigure returns "" for a night that could not have had a figure on recent photographs.
 func whyNoFigure(n *api.Night) string {
 	p := n.Photographs
 	switch {
-	case n.Teacher == nil || p == nil:
+	case p == nil || p.NeededAnswers == 0:
 		return ""
 	case p.LastAnswered == "":
 		return "none has an answer yet"
 	case p.LastAnswered < DaysBefore(n.Day, MaxAnswerAge):
 		return "the newest answer is for a photograph of " + p.LastAnswered
-	case p.Answers < MinAnswers:
-		return fmt.Sprintf("they have %d of the %d answers that it needs", p.Answers, MinAnswers)
+	case p.Answers < p.NeededAnswers:
+		return fmt.Sprintf("they have %d of the %d answers that it needs", p.Answers, p.NeededAnswers)
+	case n.Teacher == nil: // a detector has none
+		return "no answer has an object"
 	}
 	return "only doubtful ones have answers"
 }
 
-// DescribeLead completes a sentence whose subject is a classifier.
+// DescribeLead completes a sentence whose subject is a model.
 func DescribeLead(l *api.Lead) string {
 	verb := "leads"
 	points := []float64{100 * l.Value, 100 * l.Interval[0], 100 * l.Interval[1]}

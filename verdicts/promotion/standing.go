@@ -3,6 +3,7 @@ package promotion
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -13,12 +14,19 @@ import (
 )
 
 // Production's figure needs MinAnswers answers for the photographs of the last FigureDays days. The newest of those
-// photographs may be MaxAnswerAge days old.
+// photographs may be MaxAnswerAge days old. A detector's figures and comparisons need only MinPhotographs.
 const (
-	MinAnswers   = 20
-	FigureDays   = 21
-	MaxAnswerAge = 14
+	MinAnswers     = 20
+	MinPhotographs = 10
+	FigureDays     = 21
+	MaxAnswerAge   = 14
 )
+
+// AnswersSet is the name under which the history has the results on answers. The server has no outcomes for it (C40).
+const AnswersSet = "answers"
+
+// MeanPrecision is the metric of the detectors' results that a night computes itself.
+const MeanPrecision = "map50"
 
 // GuessDays is the number of days on which a model may be trained on a photograph's guessed class.
 const GuessDays = 14
@@ -222,7 +230,9 @@ func (s *Standing) FixedFigure(n *api.Night) *api.ModelFigure { return s.fixed[n
 // RecentFigure returns production's figure on recent photographs as a night has measured it, or nil. The stored nights of
 // 0.7 have figures on any number of random labels, and for models outside production.
 func RecentFigure(n *api.Night) *api.ModelFigure {
-	return lists.Find(n.Figures, func(f *api.ModelFigure) bool { return f.Random && f.Examples >= MinAnswers })
+	return lists.Find(n.Figures, func(f *api.ModelFigure) bool {
+		return f.Random && (f.EvalSet == AnswersSet || f.Examples >= MinAnswers)
+	})
 }
 
 // Best returns the promoted night with the best figure on the set of a new figure, or nil.
@@ -272,7 +282,9 @@ type Conditions struct {
 	Doubt string
 	// Vanished says which class the model no longer predicts on the recent photographs, or is "".
 	Vanished string
-	// Classes is the number of classes that the model was trained on, or 0.
+	// Unseen, if set, is the comparison with production whose possible loss the reason states.
+	Unseen *api.NightComparison
+	// Classes is the number of classes that a classifier was trained on, or 0.
 	Classes       int
 	NeedsApproval bool
 }
@@ -288,10 +300,14 @@ func (s *Standing) Decide(n *api.Night, c Conditions) {
 	if production := s.Production(); production != nil {
 		passed = "it is not significantly worse than " + production.Model.Name
 	}
+	if u := c.Unseen; u != nil {
+		passed += fmt.Sprintf(" (on %s, a loss of up to %.0f points of %s could have gone unseen)",
+			humanize.Count(u.Examples, "photograph"), math.Ceil(100*u.PossibleLoss), u.Metric)
+	}
 	isStale := func(c api.NightComparison) bool { return c.IsTolerated && c.Against == s.Production().Model.Name }
 	if c, found := lists.First(n.Comparisons, isStale); found {
 		passed = fmt.Sprintf("its loss on the fixed set is moderate (%s instead of %s), and that set no longer resembles the photographs",
-			Format("", c.New), Format("", c.Old))
+			Format(c.Metric, c.New), Format(c.Metric, c.Old))
 	}
 
 	n.State = api.NightWaiting
@@ -351,6 +367,9 @@ func (s *Standing) describeLoss(c *api.NightComparison, fixed *api.ModelFigure) 
 	}
 
 	text := fmt.Sprintf("it is worse than %s on the %s %s", rival, set, c.EvalSet)
+	if c.EvalSet == AnswersSet {
+		text = "it is worse than production on " + humanize.Count(c.Examples, "recent answer")
+	}
 	if !slices.Contains(c.Worse, Everything) {
 		return text + " in " + strings.Join(c.Worse, ", ") + humanize.Optional(": %s", c.WorstSlice)
 	}

@@ -2,6 +2,7 @@ package files
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"hone/api"
 	"hone/internal/filetree"
 	"hone/internal/lists"
+	"hone/runner/project"
 	"hone/verdicts/promotion"
 )
 
@@ -20,9 +22,10 @@ const (
 
 // The folders within [Results].
 const (
-	logsDir     = "logs"
-	promotedDir = "promoted"
-	classesDir  = "classes"
+	logsDir       = "logs"
+	promotedDir   = "promoted"
+	classesDir    = "classes"
+	detectionsDir = "detections"
 )
 
 // Results is a loop's folder in hone-results. It has {results} and the log of each recent night, and a copy of each
@@ -45,7 +48,20 @@ func (r Results) Promoted(n *api.Night) string {
 	return filepath.Join(r.copyDir(n.Day), filepath.Base(n.Model.Path))
 }
 
-// nightFile matches the names of a night's folders, its log and its classes.
+// SaveDetections keeps a detector's results on the fixed set, for as long as its model.
+func (r Results) SaveDetections(day string, detections any) error {
+	if err := os.MkdirAll(filepath.Join(r.Dir, detectionsDir), 0o755); err != nil {
+		return err
+	}
+	return project.WriteState(filepath.Join(r.Dir, detectionsDir, day+".json"), detections)
+}
+
+// ReadDetections reads what [Results.SaveDetections] has kept, if anything.
+func (r Results) ReadDetections(day string, detections any) error {
+	return new(project.Project).ReadState(filepath.Join(r.Dir, detectionsDir, day+".json"), detections)
+}
+
+// nightFile matches the names of a night's folders, its log, its classes and its detections.
 var nightFile = regexp.MustCompile(`^(?:earlier-\d+-)?(\d{4}-\d\d-\d\d)(?:\.log|\.json|\.partial)?$`)
 
 // Prune deletes the files of the loop's older nights, and its older models, except the lasting ones.
@@ -67,10 +83,11 @@ func (r Results) Prune(s *promotion.Standing) (err error) {
 	withCopies := slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels), lasting)
 	withResults := slices.Concat(recent, lastOf(s.Promoted, 2)) // a model may name other files of its {results} by their paths
 	isKeptIn := map[string]map[string]bool{
-		r.Dir:                             daysOf(withResults),
-		filepath.Join(r.Dir, logsDir):     daysOf(recent),
-		filepath.Join(r.Dir, promotedDir): daysOf(withCopies),
-		filepath.Join(r.Dir, classesDir):  daysOf(slices.Concat(recent, withCopies)),
+		r.Dir:                               daysOf(withResults),
+		filepath.Join(r.Dir, logsDir):       daysOf(recent),
+		filepath.Join(r.Dir, promotedDir):   daysOf(withCopies),
+		filepath.Join(r.Dir, classesDir):    daysOf(slices.Concat(recent, withCopies)),
+		filepath.Join(r.Dir, detectionsDir): daysOf(slices.Concat(recent, withCopies)),
 	}
 
 	published := r.published() // a person may have promoted an old model since the history was read

@@ -66,7 +66,7 @@ type trial struct {
 	p        float64
 }
 
-func (h *History) trialOf(role Role, day string, log Log) (t trial) {
+func (h *History) trialOf(s *Settings, role Role, day string, log Log) (t trial) {
 	predictionOf := func(p *Photograph) Prediction { return *role.PredictionOf(p) }
 	predicted := lists.Filter(log, func(p *Photograph) bool { return p.Day < day && predictionOf(p).Model != "" })
 	if len(predicted) == 0 {
@@ -77,13 +77,13 @@ func (h *History) trialOf(role Role, day string, log Log) (t trial) {
 	first, _ := lists.First(predicted, func(p *Photograph) bool { return predictionOf(p).Model == model })
 	t.night, _ = lists.First(h.candidates(role), func(n *api.Night) bool { return n.Model.Name == model })
 	t.firstDay = first.Day
-	t.lead, t.p = log.lead(model, predictionOf)
+	t.lead, t.p = s.Task.lead(log, model, predictionOf)
 	return t
 }
 
 // Challenger returns the night of the model that has a role tonight, or nil, and that model's lead so far. Tonight's night
 // has its decision.
-func (h *History) Challenger(role Role, tonight *api.Night, log Log) (*api.Night, *api.Lead) {
+func (h *History) Challenger(s *Settings, role Role, tonight *api.Night, log Log) (*api.Night, *api.Lead) {
 	candidates := h.candidates(role)
 	if role.action == api.LoopPromote && tonight.State != api.NightRefused {
 		return nil, nil
@@ -93,7 +93,7 @@ func (h *History) Challenger(role Role, tonight *api.Night, log Log) (*api.Night
 		candidates = append(candidates, tonight)
 	}
 
-	t := h.trialOf(role, tonight.Day, log)
+	t := h.trialOf(s, role, tonight.Day, log)
 	hasFailed := t.lead != nil && t.lead.Answers >= trialAnswers && t.lead.Value <= 0
 	if h.Standing.IsOnProbation() { // a tie is enough then
 		hasFailed = hasFailed && t.lead.Value < 0
@@ -114,7 +114,7 @@ func (h *History) Correction(s *Settings, day string, log Log) (*api.LoopEntry, 
 		return nil, nil
 	}
 	for _, role := range Roles {
-		t := h.trialOf(role, day, log)
+		t := h.trialOf(s, role, day, log)
 		if t.night == nil || t.lead == nil {
 			continue
 		}

@@ -6,10 +6,10 @@
 //   - samples.go: the campaign and the round of tonight's samples, and the datasets to train on
 //   - log.go: the recent photographs, with the predictions that were made before anybody had labelled them
 //   - labels.go: the budget of labels, and the draw from two strata
-//   - answers.go: production's accuracy, and other classifiers' leads, from weighted answers
+//   - answers.go: the weights of the answers, and production's figures
+//   - task.go, classifier.go, detector.go: each kind of model's figure, its lead over another, and its lost classes
 //   - teacher.go: whether the model is trained on the teacher's guesses
 //   - gate.go: which models are compared on the fixed set, and which losses count
-//   - vanished.go: whether tonight's model has lost a class
 //   - challengers.go: the earlier models that the answers compare with production, and may put in its place
 //   - production.go: which model a person's action puts into production, and when it is deployed
 //

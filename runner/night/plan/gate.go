@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// On a stale fixed set, a model may lose maxToleratedLoss of its accuracy overall. In a slice, it must keep over
+	// On a stale fixed set, a model may lose maxToleratedLoss of its accuracy or mAP overall. In a slice, it must keep over
 	// minKeptShare of the other model's accuracy.
 	maxToleratedLoss = 0.1
 	minKeptShare     = 0.2
@@ -99,11 +99,11 @@ func (h *History) Rivals(tonight *api.Night, set *FixedSet) (rivals []Rival) {
 
 // isFixedSetStale reports whether the answers describe production better than the fixed set does. That needs a figure from
 // the answers. The photographs must also have changed since the set's edition began, or that figure must rule out
-// production's accuracy on the set.
+// production's result on the set.
 func (h *History) isFixedSetStale(tonight *api.Night) bool {
 	recent := promotion.RecentFigure(tonight)
 	fixed := promotion.FixedFigure(tonight)
-	if recent == nil || fixed == nil || fixed.Metric != "" || h.Standing.Production() == nil {
+	if recent == nil || fixed == nil || (fixed.Metric == "") != (recent.Metric == "") || h.Standing.Production() == nil {
 		return false
 	}
 
@@ -114,7 +114,8 @@ func (h *History) isFixedSetStale(tonight *api.Night) bool {
 		return true
 	}
 	own := h.Standing.FixedFigure(h.Standing.Production())
-	return own != nil && own.EvalSet == fixed.EvalSet && (own.Value < recent.Interval[0] || own.Value > recent.Interval[1])
+	isComparable := own != nil && own.EvalSet == fixed.EvalSet && strings.EqualFold(own.Metric, recent.Metric)
+	return isComparable && (own.Value < recent.Interval[0] || own.Value > recent.Interval[1])
 }
 
 // Evidence is what a night knows of its model, besides the figures.
@@ -122,42 +123,72 @@ type Evidence struct {
 	Fixed *FixedSet
 	// IsTrainedOnFixed is set if the model's training data have examples of the fixed set.
 	IsTrainedOnFixed bool
-	// Gates has the comparison with each of the [History.Rivals]. A gate may have nothing but WhyUndecided.
+	// Gates has the server's comparison with each of the [History.Rivals]. A gate may have nothing but WhyUndecided.
 	Gates []*verdicts.Gate
+	// Detections has the detectors' results on the fixed set, by model. They replace a gate's totals on that set.
+	Detections map[string]*Detections
 	// Predictions are the model's, for the Witnesses and for tonight's photographs.
 	Witnesses   Log
 	Predictions map[*Photograph]Prediction
-	// Classes is the number of classes that the model was trained on.
-	Classes int
+	// Classes are those that the model was trained on.
+	Classes []string
 }
 
 // Decide sets the comparisons, the state and the reason of tonight's night.
 func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
+	conditions := promotion.Conditions{NeedsApproval: s.NeedsApproval}
+	var whyUndecided string
+
 	// A model that follows the photographs forgets a stale set. The best of many models was also lucky. The answers find the
 	// moderate losses that matter, so they must exist.
 	isStale := h.isFixedSetStale(tonight)
 	hasAnswers := promotion.RecentFigure(tonight) != nil
-	for i, gate := range e.Gates {
-		for _, set := range gate.Sets {
-			isFixed := humanize.Unversioned(set.EvalSet) == humanize.Unversioned(e.Fixed.Name)
-			comparison := newComparison(set)
-			comparison.IsTolerated = isFixed && (isStale || (i > 0 && hasAnswers)) && hasModerateLoss(&set)
-			tonight.Comparisons = append(tonight.Comparisons, comparison)
+	for i, rival := range h.Rivals(tonight, e.Fixed) {
+		paired := e.pairOnFixedSet(rival.Night, tonight)
+		toleratesModerate := isStale || (i > 0 && hasAnswers)
+		tonight.Comparisons = append(tonight.Comparisons, e.comparisons(e.Gates[i], paired, toleratesModerate)...)
+
+		switch why := e.Gates[i].WhyUndecided; {
+		case i > 0: // only the comparison with production can promote
+		case paired != nil:
+			conditions.Unseen = paired
+		case why != nil:
+			whyUndecided = strings.TrimSuffix(why.Error(), ".")
 		}
 	}
 
-	uncompared := humanize.Optional("it cannot be compared with the model in production: %s", e.whyUndecided())
-	unknown := humanize.Optional("it cannot be compared with %s, which is in production but not in the loop's history", tonight.UnknownModel)
-	doubt := cmp.Or(e.Fixed.Doubt, unknown, uncompared, h.lossAgainstExperiment(tonight))
-	if e.IsTrainedOnFixed {
-		doubt = "its training data have examples of the fixed set: remove them from what the generator reads"
+	found := s.Task.judge(h, tonight, e)
+	if found.loss != nil {
+		tonight.Comparisons = append(tonight.Comparisons, *found.loss)
 	}
-	h.Standing.Decide(tonight, promotion.Conditions{
-		Doubt:         doubt,
-		Vanished:      vanishedClass(e.Witnesses, e.Predictions),
-		Classes:       e.Classes,
-		NeedsApproval: s.NeedsApproval,
-	})
+	conditions.Vanished = found.vanished
+	conditions.Classes = found.classes
+
+	uncompared := humanize.Optional("it cannot be compared with the model in production: %s", whyUndecided)
+	unknown := humanize.Optional("it cannot be compared with %s, which is in production but not in the loop's history", tonight.UnknownModel)
+	conditions.Doubt = cmp.Or(e.Fixed.Doubt, unknown, uncompared, found.doubt, h.lossAgainstExperiment(tonight))
+	if e.IsTrainedOnFixed {
+		conditions.Doubt = "its training data have examples of the fixed set: remove them from what the generator reads"
+	}
+	h.Standing.Decide(tonight, conditions)
+}
+
+// comparisons returns those with one rival. paired, if set, replaces the gate's results on the fixed set.
+func (e *Evidence) comparisons(gate *verdicts.Gate, paired *api.NightComparison, toleratesModerate bool) (all []api.NightComparison) {
+	if paired != nil {
+		paired.IsTolerated = toleratesModerate && len(paired.Worse) > 0 && paired.Old-paired.New <= maxToleratedLoss
+		all = append(all, *paired)
+	}
+	for _, set := range gate.Sets {
+		isFixed := humanize.Unversioned(set.EvalSet) == humanize.Unversioned(e.Fixed.Name)
+		if isFixed && paired != nil {
+			continue
+		}
+		comparison := newComparison(set)
+		comparison.IsTolerated = isFixed && toleratesModerate && hasModerateLoss(&set)
+		all = append(all, comparison)
+	}
+	return all
 }
 
 // lossAgainstExperiment describes the loss of a first model against the experiment's, or returns "". The two were measured in
@@ -176,6 +207,8 @@ func (h *History) lossAgainstExperiment(tonight *api.Night) string {
 	tolerance := maxToleratedLoss * math.Abs(earlier.Value)
 	if earlier.Interval != nil && own.Interval != nil { // Newcombe's interval for the difference of two proportions
 		tolerance = math.Hypot(earlier.Value-earlier.Interval[0], own.Interval[1]-own.Value)
+	} else if own.Interval != nil {
+		tolerance = max(tolerance, own.Interval[1]-own.Value)
 	}
 	if loss <= tolerance {
 		return ""
@@ -191,14 +224,6 @@ func hasModerateLoss(set *verdicts.GatedSet) bool {
 	}
 	return len(set.Worse) > 0 && set.Metric == "" && set.Everything.B-set.Everything.A <= maxToleratedLoss &&
 		!slices.ContainsFunc(set.Slices, hasCollapsed)
-}
-
-// whyUndecided says why the comparison with the model in production cannot promote tonight's model, or returns "".
-func (e *Evidence) whyUndecided() string {
-	if len(e.Gates) == 0 || e.Gates[0].WhyUndecided == nil {
-		return ""
-	}
-	return strings.TrimSuffix(e.Gates[0].WhyUndecided.Error(), ".")
 }
 
 func newComparison(set verdicts.GatedSet) api.NightComparison {

@@ -16,9 +16,8 @@ import (
 // This file decides how many labels a night asks for, and for which photographs.
 
 const (
-	// A burst has the labels of burstNights nights, but at most maxBurst. It is due on that many nights at most.
+	// A burst is due on the first burstNights nights at most.
 	burstNights = 4
-	maxBurst    = 30
 	// The stratum Doubtful has doubtfulPerLabel photographs for each that is drawn from it.
 	doubtfulPerLabel = 3
 	// One label in labelsPerOther is for the stratum Other.
@@ -64,7 +63,7 @@ func (h *History) LabelsToAsk(s *Settings, tonight *api.Night, log Log) int {
 		count -= min(debt, (s.Ask+1)/2)
 	}
 	if !hasBorrowed && nightsSinceChange < burstNights {
-		count = max(count, min(burstNights*s.Ask, maxBurst)-debt)
+		count = max(count, s.Task.burst(s.Ask)-debt)
 	}
 	return count
 }

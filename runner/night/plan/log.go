@@ -9,6 +9,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
+	"hone/media/detection"
 	"hone/verdicts/promotion"
 )
 
@@ -29,7 +30,7 @@ type Photograph struct {
 	Content string `json:",omitempty"`
 	Side    int    `json:",omitempty"`
 
-	// The predictions are those of its own night, by classifiers that had not seen it. The two challengers predict only
+	// The predictions are those of its own night, by models that had not seen it. The two challengers predict only
 	// the photographs that the night has drawn.
 	Production, Teacher, Predecessor, Refused Prediction `json:",omitzero"`
 	// Guess is the class under which the newest model has trained on it, or "".
@@ -47,9 +48,11 @@ type Photograph struct {
 	// IsAsked is set if it has an answer or an open request.
 	IsAsked bool       `json:"-"`
 	Answer  *api.Label `json:"-"`
+	// Draft has the boxes that people get to correct.
+	Draft Prediction `json:"-"`
 }
 
-// Prediction is a classifier's result for one photograph. It is zero if there is none.
+// Prediction is a model's result for one photograph. It is zero if there is none.
 type Prediction struct {
 	// Model is the name of the model, or that of the teacher's encoder. It is "" if the classes could not be read.
 	Model string `json:",omitempty"`
@@ -58,17 +61,16 @@ type Prediction struct {
 	// Margin is low if the classifier is unsure, and nil if it gives no scores. The teacher's is the margin of the teacher
 	// and production together.
 	Margin *float64 `json:",omitempty"`
+	// Boxes are a detector's result.
+	Boxes []detection.Detection `json:",omitempty"`
 }
+
+// IsZero reports whether there is no prediction.
+func (p Prediction) IsZero() bool { return p.Model == "" && p.Class == "" && p.Margin == nil }
 
 // isSameClass reports whether two spellings name the same class.
 func isSameClass(a, b string) bool {
 	return a != "" && (a == b || evidence.ClassKey(a) == evidence.ClassKey(b))
-}
-
-// isMeasured reports whether a photograph's answer can measure classifiers: it was drawn from a known stratum, and the
-// answer is a class or "none of these".
-func (p *Photograph) isMeasured() bool {
-	return p.Stratum != 0 && p.Production.Model != "" && p.Answer != nil && p.Answer.Annotation == nil
 }
 
 // Log has the photographs of the last [promotion.FigureDays] days, the oldest day first. The history names no example,
@@ -130,12 +132,20 @@ func (l Log) recent(day string) (recent Log) {
 	return lists.Head(recent, maxRecent)
 }
 
+// Witnesses returns the recent photographs on which tonight's model is held against production's logged predictions. An
+// action accepts a model's losses, so only the models since then count.
+func (h *History) Witnesses(s *Settings, tonight *api.Night, log Log) Log {
+	isCounted := lists.Set(lists.Map(h.Standing.Unchosen(), func(n *api.Night) string { return n.Model.Name }))
+	candidates := lists.Filter(log.recent(tonight.Day), func(p *Photograph) bool { return isCounted[p.Production.Model] })
+	return s.Task.witnesses(tonight, candidates)
+}
+
 // ToFetch returns the photographs whose files tonight's steps may read.
 func (h *History) ToFetch(s *Settings, tonight *api.Night, log Log) Log {
-	if s.IsClassifier && (s.Encoder != "" || AreSmall(log)) {
+	if s.HasTeacher && (s.Encoder != "" || AreSmall(log)) {
 		return log.recent(tonight.Day)
 	}
-	earlier := lists.Filter(h.Witnesses(tonight, log), func(p *Photograph) bool { return p.Day != tonight.Day })
+	earlier := lists.Filter(h.Witnesses(s, tonight, log), func(p *Photograph) bool { return p.Day != tonight.Day })
 	return append(log.Of(tonight.Day), earlier...)
 }
 

@@ -62,7 +62,7 @@ func (l Log) Teach(day string, unlabelled Log, b *Beliefs) *api.NightTeacher {
 	}
 
 	record.IsOn = l.trusts(b.Encoder)
-	record.Lead, _ = l.lead(b.Encoder, func(p *Photograph) Prediction { return p.Teacher })
+	record.Lead, _ = Classifier{}.lead(l, b.Encoder, func(p *Photograph) Prediction { return p.Teacher })
 	if record.IsOn {
 		for _, p := range unlabelled {
 			p.Guess = b.predict(p, 0).Class
@@ -91,7 +91,7 @@ func (b *Beliefs) predict(p *Photograph, confidence float64) Prediction {
 // standard error. Agreement with production is not enough: a model then learns their shared errors, which samples would
 // have repaired. The answers are not weighted, because a few heavy ones would let a useless teacher pass by chance.
 func (l Log) trusts(encoder string) bool {
-	answers := lists.Filter(l, func(p *Photograph) bool { return p.Teacher.Model == encoder && p.isMeasured() })
+	answers := lists.Filter(l, func(p *Photograph) bool { return p.Teacher.Model == encoder && Classifier{}.isMeasured(p) })
 	var wins, losses float64
 	for _, p := range answers[max(0, len(answers)-guardAnswers):] {
 		isTeacherRight := isSameClass(p.Teacher.Class, p.Answer.Class)

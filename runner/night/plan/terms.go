@@ -4,6 +4,7 @@ import "hone/api"
 
 // Settings are the keys of the project that tonight's decisions depend on.
 type Settings struct {
+	Task Task
 	// Ask is the number of labels that a night asks for, on average.
 	Ask int
 	// Encoder is the key encoder.
@@ -17,8 +18,8 @@ type Settings struct {
 
 	// HasPhotographs, HasPredict and HasOnPromotion are set if the project has those keys.
 	HasPhotographs, HasPredict, HasOnPromotion bool
-	// IsClassifier is set if the project has class folders, photographs and predict. Only then are predictions scored.
-	IsClassifier bool
+	// IsScored is set if people's answers measure the models, and HasTeacher if a teacher may guess further answers.
+	IsScored, HasTeacher bool
 	// FitsCamera is set by the key camera. SpaceHasCamera is set if the project's space has a camera's factors already.
 	FitsCamera, SpaceHasCamera bool
 	NeedsApproval              bool

@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -77,10 +78,23 @@ func (a *attempt) askForLabels(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	a.draft(drawn)
 	drawn = plan.Shuffled(drawn, "request") // a person who answers only the first ones then favours no stratum
 	asked, err := a.world.Labels.Ask(ctx, "night-"+a.night.Day, drawn, model)
 	a.night.Photographs.AskedLabels = max(a.night.Photographs.AskedLabels, asked)
 	return err
+}
+
+// draft gives the drawn photographs the predictions of the model that is in production after the decision. Until one is,
+// tonight's stands in.
+func (a *attempt) draft(drawn plan.Log) {
+	night := a.loop.History.Standing.Production()
+	predictionOf := func(p *plan.Photograph) plan.Prediction { return p.Production }
+	if night == nil || a.night.State == api.NightPromoted {
+		night = a.night
+		predictionOf = func(p *plan.Photograph) plan.Prediction { return a.evidence.Predictions[p] }
+	}
+	a.settings.Task.Draft(a.log, drawn, night, predictionOf)
 }
 
 // draw draws the photographs to label. It leaves out test images.
@@ -147,6 +161,8 @@ func (l *Loop) Audit(ctx context.Context, count int) (asked int, _ error) {
 	if len(drawn) == 0 {
 		return 0, loop.Conflict("", "the loop %s has no recent photograph left to label: wait for the next night", l.History.Name)
 	}
+	production := cmp.Or(l.History.Standing.Production(), last)
+	l.Settings.Task.Draft(r.log, drawn, production, func(p *plan.Photograph) plan.Prediction { return p.Production })
 	for _, night := range l.History.LoggedNights(l.History.Standing.Last()) {
 		own := drawn.Of(night.Day) // a request is for one night's photographs
 		if len(own) == 0 {

@@ -6,6 +6,7 @@ import (
 
 	"hone/api"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/runner/night/plan"
 	"hone/verdicts"
 	"hone/verdicts/promotion"
@@ -56,7 +57,7 @@ func (a *attempt) train(ctx context.Context) error {
 		Edition:    a.terms.TestVersion,
 	}
 	a.night.Teacher = nil
-	if a.settings.IsClassifier {
+	if a.settings.HasTeacher {
 		training.Unlabelled = a.log.ToTeach(a.night.Day, a.labelled)
 		training.OnBeliefs = func(b *plan.Beliefs) (plan.Log, error) { return a.guess(ctx, training.Unlabelled, b) }
 	}
@@ -93,8 +94,8 @@ func (a *attempt) measure(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if a.settings.IsClassifier {
-		a.loop.History.MeasureProduction(a.night, a.log, a.labelled)
+	if a.settings.IsScored {
+		a.loop.History.MeasureProduction(a.settings, a.night, a.log, a.labelled)
 	}
 	return nil
 }
@@ -129,7 +130,23 @@ func (a *attempt) addFigure(ctx context.Context, night *api.Night, evalSet strin
 // compare applies the gate to tonight's model and each of its rivals, and decides on the model.
 func (a *attempt) compare(ctx context.Context) error {
 	history := a.loop.History
+	model, err := a.world.Production.Model(a.night)
+	if err != nil {
+		return err
+	}
+	own, err := a.world.Evaluator.Detections(ctx, model, a.terms.TestVersion)
+	if err != nil {
+		return err
+	}
+	if own != nil {
+		a.evidence.Detections = map[string]*plan.Detections{a.night.Model.Name: own}
+		own.Describe(a.night)
+	}
+
 	for _, rival := range history.Rivals(a.night, a.evidence.Fixed) {
+		if err := a.readDetections(ctx, rival.Night); err != nil {
+			return err
+		}
 		gate, err := a.world.Evaluator.Compare(ctx, [2]string{rival.Night.Model.Name, a.night.Model.Name}, rival.Scope)
 		if _, isInvalid := invalid.As(err); isInvalid { // the rival's results were erased, or are of other data
 			gate = &verdicts.Gate{WhyUndecided: err}
@@ -139,11 +156,24 @@ func (a *attempt) compare(ctx context.Context) error {
 		a.evidence.Gates = append(a.evidence.Gates, gate)
 	}
 
-	model, err := a.world.Production.Model(a.night)
+	a.evidence.Classes = lists.SortedValues(model.Classes)
+	history.Decide(a.settings, a.night, &a.evidence)
+	return nil
+}
+
+// readDetections adds an earlier detector's results on the fixed set to the evidence. If predict fails on that model, its
+// totals count.
+func (a *attempt) readDetections(ctx context.Context, night *api.Night) error {
+	if a.evidence.Detections == nil {
+		return nil
+	}
+	model, err := a.world.Production.Model(night)
 	if err != nil {
 		return err
 	}
-	a.evidence.Classes = len(model.Classes)
-	history.Decide(a.settings, a.night, &a.evidence)
-	return nil
+	a.evidence.Detections[night.Model.Name], err = a.world.Evaluator.Detections(ctx, model, a.terms.TestVersion)
+	if err != nil && ctx.Err() == nil {
+		a.world.Warnf("The model %s is compared only by its totals: %v.", night.Model.Name, err)
+	}
+	return ctx.Err()
 }

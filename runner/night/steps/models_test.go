@@ -12,6 +12,8 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/statistics"
+	"hone/media/annotation"
+	"hone/media/detection"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 	"hone/verdicts"
@@ -58,6 +60,7 @@ type model struct {
 }
 
 type outcome struct {
+	id        int
 	class     string
 	isCorrect bool
 }
@@ -158,9 +161,10 @@ func (w *world) Predict(_ context.Context, m steps.Model, photographs plan.Log) 
 		id := idOf(p.Digest)
 		ease := w.ease(m.Night, id)
 		prediction := plan.Prediction{Margin: new(ease + 0.5*math.Sqrt(w.uniform(-3, id)))}
-		if !w.isDetector {
-			prediction.Model = m.Night.Model.Name
-			prediction.Class = w.classify(id, classes, ease >= errorRate && w.classes[id] != own.lostClass)
+		prediction.Model = m.Night.Model.Name
+		prediction.Class = w.classify(id, classes, ease >= errorRate && w.classes[id] != own.lostClass)
+		if w.isDetector {
+			prediction = plan.Prediction{Model: prediction.Model, Boxes: w.detect(m.Night, id, prediction.Class)}
 		}
 		predictions[p] = prediction
 	}
@@ -174,6 +178,34 @@ func (w *world) Predict(_ context.Context, m steps.Model, photographs plan.Log) 
 		return nil, err
 	}
 	return predictions, nil
+}
+
+// objectBox is where each image has its one object.
+var objectBox = annotation.Box{X: 10, Y: 10, Width: 20, Height: 20}
+
+// detect returns a detector's box for an image's object, with a higher score if that is easy, and a faint false box.
+func (w *world) detect(night *api.Night, id int, class string) []detection.Detection {
+	return []detection.Detection{
+		{Class: class, Box: objectBox, Score: 0.3 + 0.35*(w.ease(night, id)+w.uniform(-3, id))},
+		{Class: class, Box: annotation.Box{X: 50, Y: 50, Width: 5, Height: 5}, Score: 0.2 * w.uniform(-4, id)},
+	}
+}
+
+// Detections has none for a detector that lacksClass, as if predict could not be read, so that its totals count.
+func (w *world) Detections(ctx context.Context, m steps.Model, edition int) (*plan.Detections, error) {
+	own := w.byDay[m.Night.Day]
+	results := own.results[w.Edition(ctx, edition)]
+	if !w.isDetector || own.lacksClass || results == nil {
+		return nil, nil
+	}
+	images := lists.Map(results, func(o outcome) detection.Image {
+		image := detection.Image{Objects: []annotation.Object{{Class: o.class, Box: objectBox}}}
+		if o.isCorrect {
+			image.Found = w.detect(m.Night, o.id, o.class)
+		}
+		return image
+	})
+	return plan.NewDetections(images), nil
 }
 
 // requireOwnClasses checks that a model's class numbers would be read as the model means them.
@@ -196,7 +228,7 @@ func (w *world) evaluate(m steps.Model, evalSet string, ids []int, classOf func(
 
 	known := slices.Collect(maps.Values(own.classes))
 	results := lists.Map(ids, func(id int) outcome {
-		return outcome{class: classOf(id), isCorrect: w.ease(m.Night, id) >= own.errorRate && slices.Contains(known, classOf(id))}
+		return outcome{id: id, class: classOf(id), isCorrect: w.ease(m.Night, id) >= own.errorRate && slices.Contains(known, classOf(id))}
 	})
 
 	return w.do(call, func() {
@@ -224,7 +256,7 @@ func accuracyOf(results []outcome) float64 {
 
 func (w *world) metric() string {
 	if w.isDetector {
-		return "mAP"
+		return promotion.MeanPrecision
 	}
 	return ""
 }

@@ -3,6 +3,7 @@ package steps_test
 import (
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"hone/api/queuename"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/annotation"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 )
@@ -38,12 +40,15 @@ type photographs struct {
 	requests map[string]int
 	open     []string
 	answers  []api.Row
+	// drafts has the boxes that people have got to correct, by example.
+	drafts map[string]plan.Prediction
 }
 
 func (p photographs) clone() photographs {
 	p.classes = slices.Clip(p.classes)
 	p.versions = slices.Clip(p.versions)
 	p.requests = maps.Clone(p.requests)
+	p.drafts = maps.Clone(p.drafts)
 	p.open = slices.Clip(p.open)
 	p.answers = slices.Clip(p.answers)
 	return p
@@ -150,6 +155,9 @@ func (w *world) FetchLabelled(ctx context.Context, photographs []*plan.Photograp
 		p.Answer = &api.Label{Class: w.classes[idOf(p.Digest)]}
 		if p.Answer.Class == stranger {
 			p.Answer = &api.Label{None: true}
+		} else if w.isDetector {
+			regions, _ := json.Marshal([]annotation.Object{{Class: p.Answer.Class, Box: objectBox}})
+			p.Answer = &api.Label{Annotation: regions, StartedFrom: w.drafts[p.Example].Model}
 		}
 	}
 	return w.FetchRecent(ctx, photographs)
@@ -205,6 +213,7 @@ func (w *world) Ask(_ context.Context, name string, photographs plan.Log, model 
 				w.t.Fatalf("%s: %s is asked for twice", w.today.date, p.Example)
 			}
 			w.open = append(w.open, p.Example)
+			w.drafts[p.Example] = p.Draft
 		}
 	})
 	return w.requests[name], err

@@ -18,7 +18,7 @@ import (
 func (a *attempt) logEarlier(
 	ctx context.Context, night *api.Night, photographs plan.Log, fieldOf func(*plan.Photograph) *plan.Prediction,
 ) error {
-	isLogged := slices.ContainsFunc(photographs, func(p *plan.Photograph) bool { return *fieldOf(p) != plan.Prediction{} })
+	isLogged := slices.ContainsFunc(photographs, func(p *plan.Photograph) bool { return !fieldOf(p).IsZero() })
 	if isLogged || !a.settings.HasPredict || len(photographs) == 0 {
 		return nil
 	}
@@ -81,10 +81,10 @@ func (a *attempt) guess(ctx context.Context, unlabelled plan.Log, beliefs *plan.
 	return guessed, a.world.Photographs.SaveLog(a.log)
 }
 
-// applyNewModel applies tonight's model to the witnesses of each class, and to tonight's photographs.
+// applyNewModel applies tonight's model to the witnesses, and to tonight's photographs.
 func (a *attempt) applyNewModel(ctx context.Context) error {
 	isFetched := func(p *plan.Photograph) bool { return p.Path != "" }
-	a.evidence.Witnesses = lists.Filter(a.loop.History.Witnesses(a.night, a.log), isFetched)
+	a.evidence.Witnesses = lists.Filter(a.loop.History.Witnesses(a.settings, a.night, a.log), isFetched)
 	earlier := lists.Filter(a.evidence.Witnesses, func(p *plan.Photograph) bool { return p.Day != a.night.Day })
 	photographs := append(a.log.Of(a.night.Day), earlier...)
 	if !a.settings.HasPredict || len(photographs) == 0 {
@@ -101,11 +101,11 @@ func (a *attempt) applyNewModel(ctx context.Context) error {
 
 // applyChallengers logs the challengers' predictions for the photographs that people will label.
 func (a *attempt) applyChallengers(ctx context.Context, drawn plan.Log) error {
-	if !a.settings.IsClassifier {
+	if !a.settings.IsScored {
 		return nil
 	}
 	for _, role := range plan.Roles {
-		night, lead := a.loop.History.Challenger(role, a.night, a.log)
+		night, lead := a.loop.History.Challenger(a.settings, role, a.night, a.log)
 		if night == nil {
 			continue
 		}

@@ -49,7 +49,7 @@ func (w *world) result() string {
 	h := w.history()
 	text, err := json.Marshal([]any{
 		h.Standing.Last(), h.Terms, h.Standing.Problems(loopName), w.inProduction, w.delivered,
-		w.firstUnseen, w.campaigns[h.Terms.LastCampaign().Name].Committed, w.open, w.log,
+		w.firstUnseen, w.campaigns[h.Terms.LastCampaign().Name].Committed, w.open, w.drafts, w.log,
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -69,9 +69,23 @@ func (w *world) repeatAfter(f fault) (call string, isRepeated bool) {
 
 func TestARepeatedNightEndsAsAnUninterruptedOne(t *testing.T) {
 	long.Medium(t)
-	w := newWorld(t, 1)
 	faulty := map[string]bool{}
-	for _, d := range eventfulDays() {
+	repeatEachCall(t, newWorld(t, 1), eventfulDays(), faulty)
+
+	detector := newWorld(t, 1)
+	detector.isDetector = true
+	repeatEachCall(t, detector, eventfulDays()[:2], faulty)
+
+	for _, call := range []string{"find the launch", "fit the camera", predictEarlier, "ask", "on_promotion"} {
+		if !faulty[call] {
+			t.Errorf("no night has made the call %q", call)
+		}
+	}
+}
+
+// repeatEachCall plays some days, and each of their nights also with each fault in each call. It adds those calls to faulty.
+func repeatEachCall(t *testing.T, w *world, days []day, faulty map[string]bool) {
+	for _, d := range days {
 		w.beginDayAndAct(d)
 		before := w.clone()
 		w.mustPlay()
@@ -87,12 +101,6 @@ func TestARepeatedNightEndsAsAnUninterruptedOne(t *testing.T) {
 					t.Fatalf("%s, after the fault %+v in %q, ends with\n%s\ninstead of\n%s", d.date, f, name, got, want)
 				}
 			}
-		}
-	}
-
-	for _, call := range []string{"find the launch", "fit the camera", predictEarlier, "ask", "on_promotion"} {
-		if !faulty[call] {
-			t.Errorf("no night has made the call %q", call)
 		}
 	}
 }

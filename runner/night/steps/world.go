@@ -127,7 +127,7 @@ type Labels interface {
 	Collect(ctx context.Context) error
 	Answers(ctx context.Context) (Answers, error)
 	// Ask adds a request for photographs of one night to the queue, unless it has one of that name. It offers a model's
-	// classes. It returns the size of a stored request even with an error.
+	// classes, and each photograph's Draft. It returns the size of a stored request even with an error.
 	Ask(ctx context.Context, name string, photographs plan.Log, model Model) (asked int, _ error)
 }
 
@@ -164,6 +164,9 @@ type Evaluator interface {
 	Edition(ctx context.Context, number int) string
 	// OnFixedSet posts a model's results on an edition of the fixed set, and returns their number.
 	OnFixedSet(ctx context.Context, model Model, edition int) (examples int64, _ error)
+	// Detections returns a detector's results on each image of that edition, for which it may have to apply the model again.
+	// It returns nil for another kind of model, and if predict does not measure the models.
+	Detections(ctx context.Context, model Model, edition int) (*plan.Detections, error)
 	// Predict applies a model to some fetched photographs.
 	Predict(ctx context.Context, model Model, photographs plan.Log) (map[*plan.Photograph]plan.Prediction, error)
 	// IsTrainedOn reports whether the training data of a night's model have examples of an evaluation set.

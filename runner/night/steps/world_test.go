@@ -56,6 +56,7 @@ type world struct {
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, seed: seed, runner: "first copy", campaigns: map[string]api.Campaign{}, models: newModels()}
 	w.requests = map[string]int{}
+	w.drafts = map[string]plan.Prediction{}
 	return w
 }
 
@@ -155,13 +156,18 @@ func (w *world) command(f fault, run func(*steps.Loop) error) (err error) {
 	}
 	settings := plan.Settings{
 		Ask:            w.today.ask,
-		IsClassifier:   !w.isDetector,
+		Task:           plan.Classifier{},
+		IsScored:       true,
+		HasTeacher:     !w.isDetector,
 		Keep:           7,
 		Space:          fmt.Sprint(w.today.classes),
 		HasPhotographs: true,
 		HasPredict:     true,
 		HasOnPromotion: !w.isDetector,
 		FitsCamera:     true,
+	}
+	if w.isDetector {
+		settings.Task = plan.Detector{}
 	}
 	if w.today.teacherErrors > 0 {
 		settings.Encoder = "encoder"
