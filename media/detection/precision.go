@@ -1,10 +1,6 @@
 package detection
 
-import (
-	"slices"
-
-	"hone/internal/lists"
-)
+import "hone/internal/lists"
 
 // recallPoints is the number of recalls, from 0 to 1, at which the precision is averaged.
 const recallPoints = 101
@@ -82,8 +78,10 @@ func (r *ranking) averagePrecision(weights []float64) (_ float64, hasObjects boo
 	}
 
 	var sum, envelope float64
-	for _, precision := range slices.Backward(best[:]) {
-		envelope = max(envelope, precision)
+	for ; point >= 0; point-- {
+		if best[point] > envelope { // the built-in max is slower, because of NaN
+			envelope = best[point]
+		}
 		sum += envelope
 	}
 	return sum / recallPoints, true

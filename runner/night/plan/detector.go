@@ -236,8 +236,9 @@ func (d *Detections) Describe(night *api.Night) {
 
 func (d *Detections) threshold() float64 { return *cmp.Or(d.Threshold, new(defaultThreshold)) }
 
-// pairOnFixedSet compares tonight's detector with an earlier one. It returns nil without the detections of both.
-func (e *Evidence) pairOnFixedSet(earlier, tonight *api.Night) *api.NightComparison {
+// pairOnFixedSet compares tonight's detector with an earlier one, which is the best of some candidates. It returns nil without
+// the detections of both.
+func (e *Evidence) pairOnFixedSet(earlier, tonight *api.Night, candidates int) *api.NightComparison {
 	old := e.Detections[earlier.Model.Name]
 	own := e.Detections[tonight.Model.Name]
 	figure := promotion.FixedFigure(tonight)
@@ -248,6 +249,7 @@ func (e *Evidence) pairOnFixedSet(earlier, tonight *api.Night) *api.NightCompari
 	if c == nil {
 		return nil
 	}
+	c.P *= float64(candidates) // the best of many was also lucky (Bonferroni)
 	return new(pairedComparison(earlier.Model.Name, figure.EvalSet, len(own.Images), c))
 }
 

@@ -73,6 +73,8 @@ func (h *History) NeedsMeasuring(set *FixedSet, edition string) bool {
 type Rival struct {
 	Night *api.Night
 	Scope verdicts.Scope
+	// Candidates is the number of models of which it is the best.
+	Candidates int
 }
 
 // Rivals returns the model in production, on all real sets, and the best earlier model, on the fixed set unless that is
@@ -86,12 +88,12 @@ func (h *History) Rivals(tonight *api.Night, set *FixedSet) (rivals []Rival) {
 	// A night cannot evaluate its model on a person's further sets.
 	scope := verdicts.Scope{Space: h.Name}
 	scope.IsRequired = func(name string) bool { return name == humanize.Unversioned(set.Name) }
-	rivals = append(rivals, Rival{production, scope})
+	rivals = append(rivals, Rival{production, scope, 1})
 
 	if figure := promotion.FixedFigure(tonight); figure != nil && !h.isFixedSetStale(tonight) {
 		scope.EvalSet = figure.EvalSet
 		if best := h.Standing.Best(figure); best != nil && best != production {
-			rivals = append(rivals, Rival{best, scope})
+			rivals = append(rivals, Rival{best, scope, len(h.Standing.Unchosen())})
 		}
 	}
 	return rivals
@@ -144,7 +146,7 @@ func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
 	isStale := h.isFixedSetStale(tonight)
 	hasAnswers := promotion.RecentFigure(tonight) != nil
 	for i, rival := range h.Rivals(tonight, e.Fixed) {
-		paired := e.pairOnFixedSet(rival.Night, tonight)
+		paired := e.pairOnFixedSet(rival.Night, tonight, rival.Candidates)
 		toleratesModerate := isStale || (i > 0 && hasAnswers)
 		tonight.Comparisons = append(tonight.Comparisons, e.comparisons(e.Gates[i], paired, toleratesModerate)...)
 
