@@ -106,11 +106,6 @@ func Compare(old, fresh []Scored) *Comparison {
 	c := &Comparison{Loss: percentiles(losses)}
 	c.Old, _ = meanPrecision(oldRankings, weights)
 	c.New, _ = meanPrecision(newRankings, weights)
-
-	// Resamples cannot show a difference that none of the images has, although up to 3 in n others may (the rule of three).
-	unseen := 3 / float64(len(old))
-	c.Loss[0] = max(c.Old-1, min(c.Loss[0], c.Old-c.New-unseen*(1-c.Old)))
-	c.Loss[1] = min(c.Old, max(c.Loss[1], c.Old-c.New+unseen*c.New))
 	c.P = float64(lists.Count(losses, func(loss float64) bool { return loss <= lossMargin })) / float64(len(losses))
 
 	// No resample has a difference that these images happen to lack. Wilson's interval of zero events bounds it.
