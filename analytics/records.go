@@ -161,6 +161,7 @@ var (
 			timestampColumn("labelled_at", "When the label was recorded."),
 			booleanColumn("current", "Whether this is the example's latest label."),
 			varcharColumn("stated_author", "On a secure server, the author that the client stated.").nullIfEmpty(),
+			varcharColumn("started_from", "The model whose prediction the author has corrected, if any.").nullIfEmpty(),
 		},
 	}
 	auditTable = sqlTable{

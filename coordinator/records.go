@@ -246,6 +246,7 @@ func labelRecords(all []state.Labelling) (rows []map[string]any) {
 					"annotation":    label.Annotation,
 					"author":        label.Author,
 					"stated_author": label.StatedAuthor,
+					"started_from":  label.StartedFrom,
 					"labelled_at":   timeFromMicros(label.At),
 					"current":       i == len(example.Labels)-1,
 				})

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -17,6 +18,7 @@ func TestLabelsAgreeWithAReferenceModelC40(t *testing.T) {
 	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := &labelMachine{state: New("cluster"), model: newLabelModel()}
+		applyDirectly(m.state, Command{RaiseVersion: &RaiseVersion{To: CorrectingBoxes}})
 		applyDirectly(m.state, putSpace("lab", ""))
 
 		t.Repeat(actionSet{
@@ -55,6 +57,10 @@ func (m *labelMachine) request(t *rapid.T) {
 	examples := rapid.SliceOfNDistinct(exampleNames, 1, 3, rapid.ID).Draw(t, "examples")
 	c := requestLabels(name, examples...)
 	c.RequestLabels.Question.Classes = classes
+	if drawBool(t, "boxes") {
+		c.RequestLabels.Question.Boxes = true
+		c.RequestLabels.Predictions = map[string]Prediction{examples[0]: {Model: name}}
+	}
 
 	wantEqual(t, "a request is accepted", m.apply(t, c), true)
 	m.model.request(c.RequestLabels)
@@ -69,7 +75,8 @@ func (m *labelMachine) post(t *rapid.T) {
 	}
 	for _, example := range rapid.SliceOfN(exampleNames, 1, 2).Draw(t, "examples") {
 		answer := drawOne(t, "answer", Answer{}, Answer{Class: "nut"}, Answer{Class: "bolt"}, Answer{Annotation: "[]"})
-		c.Answers = append(c.Answers, ExampleAnswer{Example: example, Answer: answer})
+		model := drawOne(t, "started from", "", "m@1", "m@2")
+		c.Answers = append(c.Answers, ExampleAnswer{Example: example, Answer: answer, StartedFrom: model})
 	}
 
 	m.sent = append(m.sent, c)
@@ -108,6 +115,7 @@ func (m *labelMachine) compare(t *rapid.T) {
 		for _, position := range request.Examples {
 			example := got.Examples[position]
 			wantSlice(t, "labels", example.Labels, m.model.history[example.Name])
+			wantEqual(t, "prediction", cmp.Or(example.Prediction, &Prediction{}).Model, m.model.predictedBy[example.Name])
 			if example.Name != "" { // not erased
 				names = append(names, example.Name)
 			}
@@ -124,18 +132,30 @@ func (m *labelMachine) compare(t *rapid.T) {
 // labelModel is the reference model of one space's labels. It knows examples only by name.
 type labelModel struct {
 	examples, classes map[string][]string // by request
+	boxes             map[string]bool     // by request
 	history           map[string][]Label  // by example
+	predictedBy       map[string]string   // by example
 	applied           []RecordLabels
 }
 
 func newLabelModel() *labelModel {
-	return &labelModel{examples: map[string][]string{}, classes: map[string][]string{}, history: map[string][]Label{}}
+	return &labelModel{
+		examples:    map[string][]string{},
+		classes:     map[string][]string{},
+		boxes:       map[string]bool{},
+		history:     map[string][]Label{},
+		predictedBy: map[string]string{},
+	}
 }
 
 func (m *labelModel) request(c *RequestLabels) {
 	if _, exists := m.examples[c.Question.Name]; !exists {
 		m.examples[c.Question.Name] = slices.Clone(c.Examples)
 		m.classes[c.Question.Name] = c.Question.Classes
+		m.boxes[c.Question.Name] = c.Question.Boxes
+		for example, prediction := range c.Predictions {
+			m.predictedBy[example] = cmp.Or(m.predictedBy[example], prediction.Model)
+		}
 	}
 }
 
@@ -143,7 +163,8 @@ func (m *labelModel) request(c *RequestLabels) {
 func (m *labelModel) allows(a ExampleAnswer) bool {
 	for request, examples := range m.examples {
 		classes := m.classes[request]
-		offered := a.Answer.Class == "" || len(classes) == 0 || slices.Contains(classes, a.Answer.Class)
+		isListed := len(classes) == 0 || slices.Contains(classes, a.Answer.Class)
+		offered := a.Answer.Class == "" || (isListed && !m.boxes[request])
 		if offered && slices.Contains(examples, a.Example) {
 			return true
 		}
@@ -167,13 +188,16 @@ func (m *labelModel) record(c *RecordLabels) (accepted bool) {
 		if history := next[a.Example]; len(history) > 0 {
 			current := history[len(history)-1]
 			if current.Answer == a.Answer {
+				current.StartedFrom = cmp.Or(current.StartedFrom, a.StartedFrom)
+				next[a.Example] = append(slices.Clone(history[:len(history)-1]), current)
 				continue
 			}
 			if current.Author != c.Author && !c.Overrule {
 				return false
 			}
 		}
-		next[a.Example] = append(slices.Clone(next[a.Example]), Label{Answer: a.Answer, Author: c.Author})
+		label := Label{Answer: a.Answer, Author: c.Author, StartedFrom: a.StartedFrom}
+		next[a.Example] = append(slices.Clone(next[a.Example]), label)
 	}
 
 	m.history = next
@@ -183,6 +207,7 @@ func (m *labelModel) record(c *RecordLabels) (accepted bool) {
 
 func (m *labelModel) erase(example string) {
 	delete(m.history, example)
+	delete(m.predictedBy, example)
 	for request, examples := range m.examples {
 		m.examples[request] = slices.DeleteFunc(examples, func(name string) bool { return name == example })
 	}

@@ -363,3 +363,19 @@ def test_a_late_file_is_not_taken_for_another_queues(site):
     with pytest.raises(subprocess.CalledProcessError) as failure:
         import_table(site, {"frame-0@photos@1": "nut"})
     assert "one of photos@queue, others@queue" in failure.value.stderr
+
+
+def test_published_boxes_gain_the_model_that_they_started_from_and_never_lose_it(site: Server) -> None:
+    boxes = [{"class": "nut", "box": [1, 2, 3, 4]}]
+
+    def publish(**origin: str) -> dict[str, Any]:
+        label(site, "frame-0@photos@1", annotation=boxes, **origin)
+        (sample,) = site.client.answers("photos") or []
+        return dict(json.loads(sample.members["answer.json"]))
+
+    assert ask(site, import_day(site, 1), ["frame-0"], boxes=True)["boxes"]
+
+    assert publish() == {"class": None, "annotation": boxes}
+    assert publish(started_from="m@1")["started_from"] == "m@1"
+    assert publish()["started_from"] == "m@1"
+    assert "m@1" in site.hone("sql", "SELECT started_from FROM labels")

@@ -152,3 +152,39 @@ func TestAttentionListsOpenLabelRequests(t *testing.T) {
 		expect("notebook")
 	})
 }
+
+func TestARequestForBoxesKeepsItsPredictionsAndRefusesAClassC40(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
+		request := func(boxes bool, example, model, box string) string {
+			const format = `{"name":"r","boxes":%t,"examples":["a","b"],` +
+				`"predictions":{%q:{"model":%q,"boxes":[{"class":"nut","box":%s,"score":0.5}]}}}`
+			return fmt.Sprintf(format, boxes, example, model, box)
+		}
+		for body, text := range map[string]string{
+			request(false, "a", "m@1", "[1,2,3,4]"):    "set boxes",
+			request(true, "c", "m@1", "[1,2,3,4]"):     "has no example",
+			request(true, "a", "", "[1,2,3,4]"):        "is not a name",
+			request(true, "a", "m@1", "[1,2,-3,4]"):    "impossible box",
+			request(true, "a", "m@1", "[1,2,3,1e300]"): "impossible box",
+			request(true, "a", "m@1", "[1,2,3]"):       "length",
+		} {
+			w.Refused(422, text, "POST", labelRequestsPath, body)
+		}
+
+		w.Must("POST", labelRequestsPath, request(true, "a", "m@1", "[1,2,3.3,4]"))
+		w.Refused(422, "needs boxes", "POST", labelsPath, labelsBy("ann", `{"example":"a","class":"nut"}`))
+		w.Must("POST", labelsPath, labelsBy("ann", `{"example":"a","none":true,"started_from":"m@1"}`))
+		w.Must("POST", labelsPath, labelsBy("ann", `{"example":"a","annotation":[]}`))
+		w.Restart()
+
+		got := asked[api.LabelRequest](w, "GET", labelRequestsPath+"/r/examples", "")
+		a := got.Examples[0]
+		if !got.Boxes || fmt.Sprint(a.Prediction) != "&{m@1 [{nut [1 2 3.3 4] 0.5}]}" || got.Examples[1].Prediction != nil {
+			t.Errorf("got %+v with the prediction %v", got, a.Prediction)
+		}
+		if a.StartedFrom != "" || a.Earlier[0].StartedFrom != "m@1" {
+			t.Errorf("got %+v, want m@1 only in the earlier label", a)
+		}
+	})
+}

@@ -529,6 +529,10 @@ func TestContract(t *testing.T) {
 		{"POST /v1/spaces/{name}/labels", "/v1/spaces/shapes/labels", jsonType, `{"author":"ann","labels":[{"example":"a","class":"nut"},{"example":"b","annotation":[{"box":[1,2,3,4]}]}]}`, 200},
 		{"POST /v1/spaces/{name}/labels", "/v1/spaces/shapes/labels", jsonType, `{"author":"bob","labels":[{"example":"a","none":true}]}`, 409},
 		{"POST /v1/spaces/{name}/labels", "/v1/spaces/shapes/labels", jsonType, `{"author":"bob","labels":[{"example":"c","class":"not"}]}`, 422},
+		{"POST /v1/spaces/{name}/label-requests", "/v1/spaces/shapes/label-requests", jsonType, `{"name":"boxes","boxes":true,"examples":["d","e"],` +
+			`"predictions":{"d":{"model":"m@1","boxes":[{"class":"nut","box":[1,2,3,4],"score":0.5}]},"e":{"model":"m@1"}}}`, 200},
+		{"POST /v1/spaces/{name}/labels", "/v1/spaces/shapes/labels", jsonType, `{"author":"ann","labels":[{"example":"d","none":true,"started_from":"m@1"}]}`, 200},
+		{"GET /v1/spaces/{name}/label-requests/{request}/examples", "/v1/spaces/shapes/label-requests/boxes/examples", "", "", 200},
 		{"GET /v1/spaces/{name}/label-requests/{request}/examples", "/v1/spaces/shapes/label-requests/c@1/examples", "", "", 200},
 		{"GET /v1/spaces/{name}/label-requests/{request}/examples", "/v1/spaces/shapes/label-requests/c@2/examples", "", "", 404},
 		{"POST /v1/spaces/{name}/label-requests", "/v1/spaces/shapes/label-requests", jsonType, `{"name":"photos@1","dataset":"photos","version":1,"examples":[],"random":1}`, 200},

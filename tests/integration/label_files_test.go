@@ -203,7 +203,7 @@ func TestBatchesHaveOneAuthorAndFitIntoRequests(t *testing.T) {
 func TestFinishedLabelsAreListedOnceAndStayText(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(api.LabelRequest{Space: "s", Examples: []api.LabelledItem{
-			{Label: api.Label{Example: "a.png", Class: "=cat"}, Author: "lead", StatedAuthor: "web", At: "2026"},
+			{Label: api.Label{Example: "a.png", Class: "=cat", StartedFrom: "m@1"}, Author: "lead", StatedAuthor: "web", At: "2026"},
 			{Label: api.Label{Example: "b.png", None: true}, At: "2026-01-01T00:00:00Z"},
 			{Label: api.Label{Example: "open.png"}},
 		}})
@@ -213,8 +213,8 @@ func TestFinishedLabelsAreListedOnceAndStayText(t *testing.T) {
 
 	table, err := results.Labels(t.Context(), api.New(server.URL), []api.LabelRequest{request, request})
 
-	want := "\ufeffexample,label,author,annotation,stated_author\n" +
-		`"a.png","'=cat","lead",,"web"` + "\n" + `"b.png","none of these",,,` + "\n"
+	want := "\ufeffexample,label,author,annotation,stated_author,started_from\n" +
+		`"a.png","'=cat","lead",,"web","m@1"` + "\n" + `"b.png","none of these",,,,` + "\n"
 	if string(table) != want || err != nil {
 		t.Errorf("got %s, %v", table, err)
 	}

@@ -71,7 +71,7 @@ func Labels(ctx context.Context, client *api.Client, requests []api.LabelRequest
 			item.Class = NoneOfThese
 		}
 		if item.At != "" {
-			row := []string{item.Example, item.Class, item.Author, string(item.Annotation), item.StatedAuthor}
+			row := []string{item.Example, item.Class, item.Author, string(item.Annotation), item.StatedAuthor, item.StartedFrom}
 			rows = append(rows, row)
 		}
 	}
@@ -79,5 +79,5 @@ func Labels(ctx context.Context, client *api.Client, requests []api.LabelRequest
 	if rows == nil {
 		return nil, err
 	}
-	return Table("example,label,author,annotation,stated_author", rows), nil
+	return Table("example,label,author,annotation,stated_author,started_from", rows), nil
 }

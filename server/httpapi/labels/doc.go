@@ -1,7 +1,7 @@
 // Package labels has the routes for labelling: requests for labels, and people's answers.
 //
-// Both are in the replicated state. The handlers check the syntax of names and answers. The state machine checks
-// whatever depends on earlier requests and labels, and so resolves races between authors. Package deletions
+// Both are in the replicated state. The handlers check the syntax of names, predictions and answers. The state machine
+// checks whatever depends on earlier requests and labels, and so resolves races between authors. Package deletions
 // erases them.
 //
 // A request for a dataset version is checked against that version's examples, which only the view knows. Its answers

@@ -320,13 +320,15 @@ class Client(Transport):
         random: int = 0,
         expires: timedelta | str = "7d",
         name: str = "",
+        boxes: bool = False,
     ) -> dict[str, Any]:
         """Adds examples to the label queue of an imported dataset, and returns the request without waiting.
 
         ``dataset`` is the version that has the examples: a :class:`Dataset`, or ``NAME@VERSION``. ``examples`` are
         its samples, or their names. ``random`` examples are drawn from the version, to measure an accuracy. The draw
         may pick one of ``examples``, which then counts as random. The request leaves the queue after ``expires``, but a
-        later answer is still recorded. A later job gets the labels from :meth:`answers`.
+        later answer is still recorded. A later job gets the labels from :meth:`answers`. With ``boxes``, the answers
+        are the boxes of objects, and a class for a whole example is refused.
 
         The request is stored as ``NAME@VERSION``. A restarted job gets the stored request, **even if it passes other
         examples**. So give a second request for the same version its own ``name``.
@@ -335,7 +337,9 @@ class Client(Transport):
         >>> client.request_labels(today, hardest, classes=range(10), random=2)["open"]  # doctest: +SKIP
         7
         """
-        return request_labels(self, dataset, examples, classes=classes, random=random, expires=expires, name=name)
+        return request_labels(
+            self, dataset, examples, classes=classes, random=random, expires=expires, name=name, boxes=boxes
+        )
 
     def answers(self, dataset: str, *, random: bool = False) -> Dataset | None:
         """All examples of a dataset's label queue that have a label so far, or None if there is none yet.

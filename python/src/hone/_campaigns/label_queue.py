@@ -25,6 +25,7 @@ def request_labels(
     random: int,
     expires: timedelta | str,
     name: str,
+    boxes: bool,
 ) -> dict[str, Any]:
     """See :meth:`hone.Client.request_labels`."""
     if isinstance(random, (bool, float)):
@@ -43,6 +44,8 @@ def request_labels(
         "random": operator.index(random),
         "expires_in": expires,
     }
+    if boxes:  # a server of 0.7 does not know the field
+        body["boxes"] = True
     if not body["examples"] and not random:  # a night on which the job is sure of every example
         return {"name": body["name"], "total": 0, "open": 0, "examples": []}
 
