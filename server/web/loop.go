@@ -1,23 +1,26 @@
 package web
 
 import (
+	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/verdicts/promotion"
 )
 
 // loopView is the page of a nightly loop.
 type loopView struct {
 	api.LoopSummary
-	Chart *loopChart
-	Rows  []loopRow
-	Pager pager
+	Charts []*loopChart
+	Rows   []loopRow
+	Pager  pager
+	// Answers is the URL of a detector's answered photographs, or "".
+	Answers string
 }
 
 // loopRow is an entry of a loop's history.
@@ -27,6 +30,8 @@ type loopRow struct {
 	// Model is empty for an action on no model, and for a night without one.
 	Model, Text   string
 	Fixed, Random string
+	// RandomDetail has the interval and the days of Random, and Unseen the losses that the night could not rule out.
+	RandomDetail, Unseen string
 }
 
 var nightTones = map[string]string{
@@ -42,9 +47,29 @@ func loadLoop(r *request) (page, error) {
 
 	shown := lists.Filter(l.Entries, func(e api.LoopEntry) bool { return e.Action != api.LoopDeployed })
 	slices.Reverse(shown)
-	v := &loopView{LoopSummary: l.LoopSummary, Chart: newLoopChart(l.Entries), Pager: r.pager(pageSize, len(shown))}
+	v := &loopView{LoopSummary: l.LoopSummary, Charts: newLoopCharts(l.Entries), Pager: r.pager(pageSize, len(shown))}
 	v.Rows = lists.Map(lists.Head(shown[min(r.offset(), len(shown)):], pageSize), newLoopRow)
-	return page{Title: l.Name, JSON: "/v1/loops/" + l.Name, Command: command("status"), Data: v}, nil
+	v.Answers, err = r.answersURL(&l)
+	return page{Title: l.Name, JSON: "/v1/loops/" + l.Name, Command: command("status"), Data: v}, err
+}
+
+// answersURL returns the page of a loop's answered photographs, or "" unless its label queue asks for boxes.
+func (r *request) answersURL(l *api.Loop) (string, error) {
+	for _, e := range slices.Backward(l.Entries) {
+		if e.Night == nil || e.Night.Photographs == nil || e.Night.Photographs.Dataset == "" {
+			continue
+		}
+
+		queue, err := r.API.LabelQueue(r.Context(), l.Name, humanize.Unversioned(e.Night.Photographs.Dataset), false /* expired */)
+		if err != nil && !errors.Is(err, loop.ErrNotFound) {
+			return "", err
+		}
+		if queue.Boxes {
+			return labelsURL(l.Name, queue.Name) + "?list=answered", nil
+		}
+		break
+	}
+	return "", nil
 }
 
 func newLoopRow(e api.LoopEntry) loopRow {
@@ -73,74 +98,43 @@ func newLoopRow(e api.LoopEntry) loopRow {
 
 	row.Model = n.Model.Name
 	if f := promotion.FixedFigure(n); f != nil {
-		row.Fixed = promotion.Format(f.Metric, f.Value)
+		row.Fixed = formatFigure(f)
 	}
 	if f := promotion.RecentFigure(n); f != nil {
-		row.Random = fmt.Sprintf("%s from %d answers", promotion.Format(f.Metric, f.Value), f.Examples)
+		row.Random = fmt.Sprintf("%s from %d answers", formatFigure(f), f.Examples)
+		row.RandomDetail = strings.Join(slices.Compact([]string{f.FirstDay, f.LastDay}), " to ")
+		if f.Interval != nil && f.Interval[0] < f.Interval[1] {
+			interval := promotion.Format(f.Metric, f.Interval[0]) + " to " + promotion.Format(f.Metric, f.Interval[1])
+			row.RandomDetail = interval + humanize.Optional(" · %s", row.RandomDetail)
+		}
+	}
+	isInReason := strings.Contains(n.Reason, "gone unseen")
+	if n.State != api.NightRefused && !isInReason {
+		row.Unseen = describeUnseenLosses(n.Comparisons)
 	}
 	return row
 }
 
-// loopChart shows the figures of the model that was in production after each night. Coordinates run from 0 to 100.
-type loopChart struct {
-	// Fixed and Random are paths. Changes has the places of the nights on which the photographs changed.
-	Fixed, Random       string
-	Changes             []float64
-	Low, High           string
-	First, Last, Metric string
+// formatFigure names a figure's metric, because the fixed set and the answers may have different ones.
+func formatFigure(f *api.ModelFigure) string {
+	return humanize.Optional("%s ", f.Metric) + promotion.Format(f.Metric, f.Value)
 }
 
-// newLoopChart returns nil unless two nights have figures.
-func newLoopChart(entries []api.LoopEntry) *loopChart {
-	curve := promotion.Curve(entries)
-	curve = lists.Filter(curve, func(p promotion.Point) bool { return p.Fixed != nil })
-	if len(curve) < 2 {
-		return nil
-	}
-
-	last := curve[len(curve)-1]
-	c := &loopChart{First: curve[0].Night.Day, Last: last.Night.Day, Metric: last.Fixed.Metric}
-	valueOf := func(f *api.ModelFigure) float64 {
-		if f == nil || f.Metric != c.Metric {
-			return math.NaN()
+// describeUnseenLosses states for each set the loss that its first comparison, that with production, cannot rule out.
+func describeUnseenLosses(comparisons []api.NightComparison) string {
+	var losses []string
+	isStated := map[string]bool{}
+	for _, c := range comparisons {
+		if c.PossibleLoss <= 0 || isStated[c.EvalSet] {
+			continue
 		}
-		return f.Value
-	}
-	fixed := lists.Map(curve, func(p promotion.Point) float64 { return valueOf(p.Fixed) })
-	random := lists.Map(curve, func(p promotion.Point) float64 { return valueOf(p.Random) })
+		isStated[c.EvalSet] = true
 
-	known := slices.DeleteFunc(slices.Concat(fixed, random), math.IsNaN)
-	margin := max(.05*(slices.Max(known)-slices.Min(known)), .005)
-	low := slices.Min(known) - margin
-	high := slices.Max(known) + margin
-	if c.Metric == "" {
-		low = max(0, low)
-		high = min(1, high)
-	}
-	c.Low = promotion.Format(c.Metric, low)
-	c.High = promotion.Format(c.Metric, high)
-
-	x := func(i int) float64 { return math.Round(1e4*float64(i)/float64(len(curve)-1)) / 100 }
-	draw := func(values []float64) string {
-		var path strings.Builder
-		for i, value := range values {
-			if math.IsNaN(value) {
-				continue
-			}
-			point := fmt.Sprintf("%g,%.1f", x(i), 100*(high-value)/(high-low))
-			if i == 0 || math.IsNaN(values[i-1]) {
-				path.WriteString("M" + point)
-			}
-			path.WriteString("L" + point)
+		loss := fmt.Sprintf("%.1f points", 100*c.PossibleLoss)
+		if c.Metric != "" {
+			loss = fmt.Sprintf("%.2g in %s", c.PossibleLoss, c.Metric)
 		}
-		return path.String()
+		losses = append(losses, "up to "+loss+humanize.Optional(" on %s", c.EvalSet))
 	}
-	c.Fixed = draw(fixed)
-	c.Random = draw(random)
-	for i, p := range curve {
-		if p.Night.Photographs != nil && p.Night.Photographs.Changed {
-			c.Changes = append(c.Changes, x(i))
-		}
-	}
-	return c
+	return humanize.Optional("A loss could have gone unseen: %s.", strings.Join(losses, "; "))
 }
