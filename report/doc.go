@@ -25,6 +25,7 @@
 //
 // An [Experiment] begins a project's report, and is its page in the web UI. differences.go lists how its arms differ,
 // gallery.go chooses its samples, real_sets.go adds the project's real images to that page, and overlay.go draws their labels.
+// marked_boxes.go draws a detector's found, missed and false boxes in the same way, for the web UI.
 //
 // # Failures
 //

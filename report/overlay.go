@@ -19,6 +19,10 @@ const (
 	// An overlay draws up to maxDrawnObjects. A thumbnail names their classes if there are at most maxNamedObjects.
 	maxDrawnObjects = 255 // a byte numbers them
 	maxNamedObjects = 8
+	maxClassBytes   = 40
+	// labelHeight is the height of a class's name, and labelGap its distance from the box.
+	labelHeight = 45
+	labelGap    = 12
 )
 
 // overlay has an image's labels as SVG shapes, which stay sharp at any size, and which the reader can hide.
@@ -36,6 +40,8 @@ type drawnObject struct {
 	Class, Colour           string
 	Box, Polygons, Skeleton string
 	Keypoints               []drawnPoint
+	// Mark, if set, is a CSS class that replaces Colour: see [MarkedBoxes].
+	Mark string
 	// Label is where the class is written. It ends there if IsLabelFlipped, and begins there otherwise.
 	Label          drawnPoint
 	IsLabelFlipped bool
@@ -90,7 +96,7 @@ func drawMasks(objects []annotation.Object, labels *annotation.Picture, size ima
 
 func (o *overlay) drawObject(object *annotation.Object, scale float64, hasBox bool) drawnObject {
 	at := func(x, y float64) string { return xy(scale*x, scale*y) }
-	out := drawnObject{Class: humanize.Truncate(object.Class, 40, "…"), Colour: hexColour(classColour(object.Class))}
+	out := drawnObject{Class: humanize.Truncate(object.Class, maxClassBytes, "…"), Colour: hexColour(classColour(object.Class))}
 
 	box := object.Box
 	if hasBox {
@@ -98,8 +104,7 @@ func (o *overlay) drawObject(object *annotation.Object, scale float64, hasBox bo
 	}
 
 	// The class stands above the box, but within the image.
-	const lineHeight, gap = 45, 12
-	out.Label = drawnPoint{X: tenths(max(0, scale*box.X)), Y: tenths(max(lineHeight, scale*box.Y-gap))}
+	out.Label = drawnPoint{X: tenths(max(0, scale*box.X)), Y: tenths(max(labelHeight, scale*box.Y-labelGap))}
 	out.IsLabelFlipped = out.Label.X > 0.7*o.Width
 	if out.IsLabelFlipped {
 		out.Label.X = tenths(min(o.Width, scale*(box.X+box.Width)))

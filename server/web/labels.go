@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/api/queuename"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/verdicts"
 )
@@ -30,6 +31,8 @@ type labelsView struct {
 	// Skip is the URL of the next open example, and Last that of the example whose label led here. The form is posted
 	// to Action.
 	Skip, Last, Action string
+	// Photographs replaces the item and its form if the request asks for boxes.
+	Photographs *boxesView
 }
 
 // Key returns the keyboard shortcut of class i, or "".
@@ -58,8 +61,10 @@ func loadLabels(r *request) (page, error) {
 		v.Last = r.with("show", last, "after", "", "last", "")
 	}
 
-	// Skipping and labelling both lead to the next open example.
-	if index := v.shownIndex(r); index >= 0 {
+	if v.Boxes {
+		v.Photographs, err = r.loadBoxes(&v)
+	} else if index := v.shownIndex(r); index >= 0 {
+		// Skipping and labelling both lead to the next open example.
 		number := strconv.Itoa(index + 1)
 		v.Item = &v.Examples[index]
 		v.Skip = r.with("after", number, "show", "", "last", "")
@@ -91,35 +96,52 @@ func (v *labelsView) shownIndex(r *request) int {
 	return slices.IndexFunc(v.Examples, isOpen) // start again with those that were skipped
 }
 
-// sampleQuery returns the query for the digest of the item's sample. A queued example is of one version, and any other
-// of the latest version that has it.
-func (v *labelsView) sampleQuery(schema string) string {
-	name := v.Item.Example
-	if v.IsQueue || v.Version != 0 {
-		example, _ := queuename.Parse(name)
-		answers := queuename.Answers(v.Dataset, v.Item.Random)
-		return queries.Text("queued_sample", schema, v.Dataset, example.Version, example.Name, answers, name)
+// isQueued reports whether the examples have the names of [queuename.Example].
+func (v *labelsView) isQueued() bool { return v.IsQueue || v.Version != 0 }
+
+// sampleQuery returns the query for the digests of some examples. A queued example is of one version, and any other of
+// the latest version that has it.
+func (v *labelsView) sampleQuery(schema string, examples []string) string {
+	if v.isQueued() {
+		copies := []string{queuename.Answers(v.Dataset, false), queuename.Answers(v.Dataset, true), queuename.Awaited(v.Dataset)}
+		return queries.Text("queued_samples", schema, v.Dataset, copies, examples)
 	}
 
-	stem := strings.TrimSuffix(name, path.Ext(name)) // an import drops a file's extension
-	return queries.Text("imported_sample", schema, v.Dataset, name, stem)
+	// An import drops a file's extension.
+	stems := lists.Map(examples, func(name string) string { return strings.TrimSuffix(name, path.Ext(name)) })
+	return queries.Text("imported_samples", schema, v.Dataset, examples, stems)
+}
+
+// findSamples returns the digests of those of a request's examples that Hone has, by name.
+func (r *request) findSamples(v *labelsView, examples []string) (map[string]loop.Digest, error) {
+	s, err := r.tables(r.Context(), v.Space)
+	if err != nil || len(examples) == 0 {
+		return nil, err
+	}
+
+	type row struct {
+		Name   string
+		Digest loop.Digest
+	}
+	query := v.sampleQuery(s.Schema, examples)
+	return cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) (map[string]loop.Digest, error) {
+		rows, err := verdicts.Rows[row](ctx, &s, query)
+		digests := map[string]loop.Digest{}
+		for _, found := range rows {
+			digests[found.Name] = found.Digest
+		}
+		return digests, err
+	})
 }
 
 // importedSample returns the sample of the view's item, or nil if Hone does not have it.
 func (r *request) importedSample(v *labelsView) (*shownSample, error) {
-	s, err := r.tables(r.Context(), v.Space)
-	if err != nil {
+	digests, err := r.findSamples(v, []string{v.Item.Example})
+	digest, exists := digests[v.Item.Example]
+	if err != nil || !exists {
 		return nil, err
 	}
-
-	query := v.sampleQuery(s.Schema)
-	found, err := cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) ([]loop.Digest, error) {
-		return verdicts.Rows[loop.Digest](ctx, &s, query)
-	})
-	if err != nil || len(found) == 0 {
-		return nil, err
-	}
-	return r.showSample(v.Item.Example, found[0])
+	return r.showSample(v.Item.Example, digest)
 }
 
 // recordLabel handles the form of a label. The query of its URL, labelsView.Action, selects the next example.

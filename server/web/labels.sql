@@ -1,17 +1,22 @@
--- name: imported_sample(schema, dataset, example, stem)
--- The digest of an example in the latest version of a dataset that has it, under its name or its name's stem.
-SELECT digest
-FROM "$schema".samples
-WHERE campaign = $dataset AND example IN ($example, $stem)
-ORDER BY round DESC, example DESC
-LIMIT 1
+-- name: imported_samples(schema, dataset, examples, stems)
+-- The digest of each example in the latest version of a dataset that has it, under its name or its name's stem.
+-- example: examples = ['a.png']
+-- example: stems = ['a']
+SELECT DISTINCT ON (name) name, digest
+FROM (SELECT unnest($examples) AS name, unnest($stems) AS stem)
+JOIN (SELECT example, round, digest FROM "$schema".samples WHERE campaign = $dataset) ON example IN (name, stem)
+ORDER BY name, round DESC, example DESC
 
--- name: queued_sample(schema, dataset, version, example, answers, queued_name)
--- The digest of an example in one version of a dataset or, once that has expired, in the latest version of its answers.
--- example: version = 1
-SELECT digest
-FROM "$schema".samples
-WHERE (campaign = $dataset AND round = $version AND example = $example)
-	OR (campaign = $answers AND example = $queued_name)
-ORDER BY campaign = $dataset DESC, round DESC
-LIMIT 1
+-- name: queued_samples(schema, dataset, copies, examples)
+-- The digest of each queued example in its version of a dataset or, once that has expired, in a dataset with a copy.
+-- example: copies = ['photographs.answers']
+-- example: examples = ['a@photographs@1']
+WITH named AS (
+	SELECT if(campaign = $dataset, concat_ws('@', example, campaign, round), example) AS name, campaign, round, digest
+	FROM "$schema".samples
+	WHERE campaign = $dataset OR list_contains($copies, campaign)
+)
+SELECT DISTINCT ON (name) name, digest
+FROM named
+WHERE list_contains($examples, name)
+ORDER BY name, campaign = $dataset DESC, round DESC

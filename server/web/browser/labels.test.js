@@ -16,8 +16,9 @@ describe("labels", () => {
     writeFileSync(join(cluster.dir, name), content);
     return name;
   }
-  async function ask(request) {
-    const response = await fetch(`${cluster.url}/v1/spaces/parts/label-requests`, {
+  const ask = (request) => post("label-requests", request);
+  async function post(route, request) {
+    const response = await fetch(`${cluster.url}/v1/spaces/parts/${route}`, {
       method: "POST",
       headers: { "Content-Type": "application/json" },
       body: JSON.stringify(request),
@@ -96,6 +97,36 @@ describe("labels", () => {
     await page.keyboard.press("0");
     await page.getByText("The queue is empty").waitFor();
     assert.deepEqual(await answers("pool@queue"), ["gear", "none"]);
+  });
+
+  test("a queue for boxes offers no class, and compares the answers of expired requests with their predictions", async (t) => {
+    await cluster.hone("import", "pool.jsonl", "--space", "parts", "--name", "camera");
+    const boxes = [
+      { class: "gear", box: [0, 0, 0.4, 0.4], score: 0.9 },
+      { class: markup, box: [0.5, 0, 0.4, 0.4], score: 0.6 },
+    ];
+    const question = { dataset: "camera", version: 1, classes, boxes: true };
+    const predictions = { "photo-0.png": { model: "m@1", boxes }, "photo-1": { model: "m@2", boxes } };
+    await ask({ ...question, predictions, name: "expired", examples: ["photo-0"], expires_in: "1s" });
+    await ask({ ...question, predictions, name: "today", examples: ["photo-1"] });
+    const annotation = [boxes[0], { class: "gear", box: [0.5, 0.5, 0.4, 0.4] }];
+    await post("labels", { author: "ann", labels: [{ example: "photo-0@camera@1", annotation, started_from: "m@1" }] });
+    const queue = "/v1/spaces/parts/label-requests/camera@queue/examples";
+    await until("the first request has expired", async () => (await cluster.get(queue)).total === 1);
+
+    const page = await open(t, browser, `${cluster.url}/labels/parts/camera@queue`);
+    await page.getByText("label_studio").waitFor();
+    await page.locator(".overlay .predicted").nth(1).waitFor();
+    assert.equal(await page.locator("main form").count(), 0);
+    await audit(page);
+
+    await page.getByRole("link", { name: "Answered" }).click();
+    await page.getByText("1 found · 1 missed · 1 false").click();
+    await shows(page, "photo-0");
+    await page.locator(".overlay .missed").waitFor();
+    assert.deepEqual(await page.locator(".overlay text").allTextContents(), ["gear", "missed gear", `false ${markup}`]);
+    assert.match(await page.locator("#boxes").innerText(), /Started from\s+the prediction of m@1/);
+    await audit(page);
   });
 
   test("a request without images says how to answer by CSV", async (t) => {
