@@ -8,6 +8,8 @@
 //   - [hone/dataio/recordfile]: reading the rows of training data, with unchanged values, as [hone/dataio/records]
 //   - [hone/dataio/tabletext]: the layouts of CSV and JSON, for tablefile, recordfile and the importers
 //   - [hone/dataio/labelled]: reading and choosing the real examples that a script trains on
+//   - [hone/dataio/labelling]: comparing people's answers with the stored labels, and recording them
+//   - [hone/dataio/labelstudio]: Label Studio's formats, and the connection to one of its projects
 //   - [hone/dataio/trainingdata]: the formats of training data, and the class of a scenario
 //   - [hone/dataio/findings]: the failing slices of a table of results
 //   - [hone/dataio/outcomes]: posting a table's rows

@@ -4,11 +4,8 @@
 // Examples are identified by name, never by row or by the name of an uploaded image. A dataset's queue is treated as
 // one request, whose export has only unexpired examples, and whose import also accepts the expired ones.
 //
-// # Annotations
-//
-// Label Studio's regions are stored as a list of objects, in pixels. Each has a class. A rectangle has a box, as in
-// boxes.json; if it is rotated, the box encloses it. A region of a mask has the image's size, and either a polygon or
-// a label_studio_rle. The Python package rasterises them.
+// [hone/dataio/labelling] compares the answers with the stored labels, and [hone/dataio/labelstudio] has Label Studio's
+// formats.
 //
 // # Failures
 //

@@ -15,6 +15,8 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/dataio/labelling"
+	"hone/dataio/labelstudio"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -39,7 +41,7 @@ func Export(c *cli.Context, request *api.LabelRequest, file string) (exported []
 	}
 
 	var err error
-	var files map[string]string
+	var files map[string]savedFile
 	if isQueued(request) {
 		if files, err = saveFiles(c, names, file); err != nil {
 			return nil, err
@@ -50,7 +52,7 @@ func Export(c *cli.Context, request *api.LabelRequest, file string) (exported []
 	case forStudio:
 		err = writeTasks(c, request, names, files, file)
 	case isQueued(request):
-		rows := lists.Map(names, func(name string) []string { return []string{name, "", files[name]} })
+		rows := lists.Map(names, func(name string) []string { return []string{name, "", files[name].path} })
 		err = WriteTable(results.Table("example,label,file", rows), file)
 	default:
 		rows := lists.Map(names, func(name string) []string { return []string{name, ""} })
@@ -62,8 +64,11 @@ func Export(c *cli.Context, request *api.LabelRequest, file string) (exported []
 	}
 
 	classes := cmp.Or(humanize.List(request.Classes), "any class")
-	cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.",
-		cmdutil.CountNoun(len(names), "example"), classes, results.NoneOfThese)
+	instruction := fmt.Sprintf("Label each with %s, or %q", classes, labelling.NoneOfThese)
+	if request.Boxes && forStudio {
+		instruction = "Give each object a box, with " + classes
+	}
+	cmdutil.Notef(c, "Wrote %s. %s.", cmdutil.CountNoun(len(names), "example"), instruction)
 	if withTask > 0 {
 		cmdutil.Notef(c, "Left out %s that an earlier export has. If Label Studio lacks them, export with --again.",
 			cmdutil.CountNoun(withTask, "open example"))
@@ -94,9 +99,9 @@ func WriteTable(table []byte, file string) error {
 	return errors.Join(err, f.Close())
 }
 
-// writeTasks writes Label Studio's tasks, and beside them its labelling configuration. paths has the images whose path
+// writeTasks writes Label Studio's tasks, and beside them its labelling configuration. files has the images whose path
 // is not their name.
-func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths map[string]string, file string) error {
+func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, files map[string]savedFile, file string) error {
 	existing, _ := os.ReadFile(file)
 	if bytes.Contains(existing, []byte(`"annotations":`)) {
 		return usage.Errorf("%s has annotations, which may not be imported yet: choose another name", file)
@@ -105,7 +110,8 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths
 	if len(names) == 0 && isQueued(request) { // a queue whose requests have all expired has no classes
 		return os.WriteFile(file, []byte("[]"), 0o644)
 	}
-	config, err := labellingConfig(request, c.String("tool"))
+	tool := cmp.Or(c.String("tool"), labelstudio.ToolFor(&request.LabelQuestion))
+	config, err := labellingConfig(request, tool)
 	if err != nil {
 		return err
 	}
@@ -115,20 +121,21 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths
 		cmdutil.Notef(c, "Most browsers do not show TIFF files. Hone converts the images of a queue: "+
 			"import them, and ask with request_labels.")
 	}
-	hasNoFolder := func(name string) bool { return !strings.Contains(cmp.Or(paths[name], name), "/") }
+	hasNoFolder := func(name string) bool { return !strings.Contains(cmp.Or(files[name].path, name), "/") }
 	if !c.IsSet("url-prefix") && slices.ContainsFunc(names, hasNoFolder) {
 		cmdutil.Notef(c, "Label Studio serves files only from a folder within its document root: "+
 			"export with --url-prefix '%sFOLDER/'", c.String("url-prefix"))
 	}
 
+	items := labelling.ByExample(request.Examples)
 	tasks := []any{}
 	for _, name := range names {
-		image := cmp.Or(paths[name], name) // without a prefix, the name is a URL
+		image := cmp.Or(files[name].path, name) // without a prefix, the name is a URL
 		if prefix := c.String("url-prefix"); prefix != "" {
 			// Escape as for a query, but write spaces as %20 and keep slashes, which is also valid in a path.
 			image = prefix + strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(image))
 		}
-		tasks = append(tasks, map[string]string{"example": name, "image": image})
+		tasks = append(tasks, labelstudio.FileTask(&request.LabelQuestion, tool, items[name], image, files[name].size))
 	}
 
 	text, err := json.Marshal(tasks)

@@ -36,16 +36,16 @@ func Command() *cli.Command {
 				Description: `FILE ends in .csv, or in .json for Label Studio, whose configuration is written as .xml.
 A dataset's queue is exported newest first, with its examples' files in a folder beside FILE.
 For Label Studio, these are converted to what the web UI shows, and each example is exported only once.
-See docs/labelling.md.
+A detector's tasks have its boxes as predictions. See docs/labelling.md.
 
 Examples:
    hone label export labels.csv
    hone label export --finished done.csv
-   hone label export tasks.json --tool rectangle`,
+   hone label export tasks.json --tool polygon`,
 				Flags: []cli.Flag{
 					flags.Bool("finished", "write the examples that have a label, of REQUEST or of all requests"),
-					flags.StringWithDefault("tool", "choices",
-						"Label Studio's `TOOL`: choices, rectangle, polygon or brush"),
+					flags.OptionalString("tool", "Label Studio's `TOOL`: choices, rectangle, polygon or brush",
+						"rectangle if the request asks for boxes, else choices"),
 					flags.StringWithDefault("url-prefix", "/data/local-files/?d=",
 						"the `TEXT` before a name in an image's URL"),
 					flags.Bool("again", "also write the tasks of earlier exports, as for a lost file or a new project"),

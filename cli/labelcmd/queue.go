@@ -2,6 +2,7 @@ package labelcmd
 
 import (
 	"fmt"
+	"image"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,10 +13,12 @@ import (
 	"hone/api"
 	"hone/api/queuename"
 	"hone/cli/cmdutil"
+	"hone/dataio/labelling"
 	"hone/internal/gitignore"
 	"hone/internal/lists"
 	"hone/loop"
 	media "hone/media/annotation"
+	"hone/media/imagefile"
 	"hone/report"
 )
 
@@ -48,71 +51,47 @@ func withQueues(requests []api.LabelRequest) (merged []api.LabelRequest) {
 	return merged
 }
 
-// saveFiles downloads the main file of each queued example into a folder beside the exported file, since a name alone
-// does not say which day's folder has it. It returns the paths by example, relative to the exported file.
-func saveFiles(c *cli.Context, names []string, exported string) (map[string]string, error) {
-	client := cmdutil.NewClient(c)
-	folder := strings.TrimSuffix(filepath.Base(exported), filepath.Ext(exported)) + "-files"
-	wanted := lists.Set(names)
-	versions := map[queuename.Example]bool{} // without names
-	for _, name := range names {
-		example, _ := queuename.Parse(name)
-		example.Name = ""
-		versions[example] = true
-	}
-
-	paths := map[string]string{}
-	for example := range versions {
-		_, rows, err := client.Rows(c.Context, example.Dataset, example.Version, 0)
-		if err != nil {
-			return nil, err
-		}
-		for row, err := range rows {
-			if err != nil {
-				return nil, err
-			}
-			example.Name = row.Example
-			if !wanted[example.String()] {
-				continue
-			}
-
-			member, err := mainFile(c, row.Digest, example.String(), hasExtension(exported, ".json"))
-			if err != nil {
-				return nil, err
-			}
-
-			// An example's name may have any characters, so the file is named after its row.
-			file := fmt.Sprintf("%s/%s-%d-%d.%s", folder, example.Dataset, example.Version, row.Index, member.Ext)
-			if err := writeBeside(exported, file, member.Bytes); err != nil {
-				return nil, err
-			}
-			paths[example.String()] = file
-		}
-	}
-	return paths, nil
+// savedFile is the main file of a queued example.
+type savedFile struct {
+	// path is relative to the exported file. size is zero unless the file is an image.
+	path string
+	size image.Point
 }
 
-// mainFile downloads the file of a sample that a person needs to see. forBrowser converts an image as the web UI does.
-func mainFile(c *cli.Context, digest loop.Digest, name string, forBrowser bool) (member loop.Member, _ error) {
-	for sample, err := range cmdutil.NewClient(c).Samples(c.Context, []loop.Digest{digest}) {
-		if err != nil {
-			return member, err
-		}
-		if forBrowser {
-			shown, err := report.FullSize(sample.Members)
-			if err != nil {
-				cmdutil.Notef(c, "Warning: %q is exported as it is, and a browser may not show it: %v.", name, err)
-			} else if shown.Bytes != nil {
-				return shown, nil
-			}
-		}
+// saveFiles downloads the main file of each queued example into a folder beside the exported file, since a name alone
+// does not say which day's folder has it. It returns the files by example.
+func saveFiles(c *cli.Context, names []string, exported string) (map[string]savedFile, error) {
+	folder := strings.TrimSuffix(filepath.Base(exported), filepath.Ext(exported)) + "-files"
+	saved := map[string]savedFile{}
+	err := labelling.EachSample(c.Context, cmdutil.NewClient(c), names, func(s labelling.Sample) error {
+		member := mainFile(c, &s, hasExtension(exported, ".json"))
 
-		if image, hasImage := media.MainImage(sample.Members); hasImage {
-			return image, nil
+		// An example's name may have any characters, so the file is named after its row.
+		file := savedFile{path: fmt.Sprintf("%s/%s-%d-%d.%s", folder, s.Dataset, s.Version, s.Row, member.Ext)}
+		if header, err := imagefile.Open(member.Bytes, imagefile.MaxPhotographPixels); err == nil {
+			file.size = image.Pt(header.Width, header.Height)
 		}
-		member = slices.Concat(loop.InputMembers(sample.Members), sample.Members)[0]
+		saved[s.String()] = file
+		return writeBeside(exported, file.path, member.Bytes)
+	})
+	return saved, err
+}
+
+// mainFile returns the file of a sample that a person needs to see. forBrowser converts an image as the web UI does.
+func mainFile(c *cli.Context, sample *labelling.Sample, forBrowser bool) loop.Member {
+	if forBrowser {
+		shown, err := report.FullSize(sample.Members)
+		if err != nil {
+			cmdutil.Notef(c, "Warning: %q is exported as it is, and a browser may not show it: %v.", sample.String(), err)
+		} else if shown.Bytes != nil {
+			return shown
+		}
 	}
-	return member, nil
+
+	if stored, hasImage := media.MainImage(sample.Members); hasImage {
+		return stored
+	}
+	return slices.Concat(loop.InputMembers(sample.Members), sample.Members)[0]
 }
 
 // writeBeside writes a file whose path is relative to the folder of another file.
@@ -125,11 +104,11 @@ func writeBeside(other, file string, content []byte) error {
 }
 
 // noteDeletedVersions names the first answers for examples whose files have gone with their dataset version.
-func noteDeletedVersions(c *cli.Context, request *api.LabelRequest, answers []Answer) {
+func noteDeletedVersions(c *cli.Context, request *api.LabelRequest, answers []labelling.Answer) {
 	versions, _ := cmdutil.NewClient(c).DatasetVersions(c.Context, request.Dataset) // it fails if all have expired
 	exists := lists.Set(lists.Map(versions, func(d api.Dataset) int { return d.Version }))
-	stored := byExample(request.Examples)
-	late := lists.Filter(answers, func(a Answer) bool {
+	stored := labelling.ByExample(request.Examples)
+	late := lists.Filter(answers, func(a labelling.Answer) bool {
 		example, _ := queuename.Parse(a.Example)
 		item := stored[a.Example]
 		return item.At == "" && !item.Kept && !exists[example.Version]

@@ -12,7 +12,7 @@ import (
 )
 
 // credentials are the patterns of the variables that a child process does not inherit.
-var credentials = []string{"HONE_SERVER", "HONE_TOKEN*", "HONE_*_SECRET", "AWS_*"}
+var credentials = []string{"HONE_SERVER", "HONE_TOKEN*", "HONE_*_SECRET", "AWS_*", "LABEL_STUDIO_API_KEY"}
 
 // Command is [exec.CommandContext] with an environment that has no credentials.
 func Command(ctx context.Context, name string, arguments ...string) *exec.Cmd {

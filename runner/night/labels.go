@@ -12,6 +12,7 @@ import (
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
+	"hone/runner/project"
 	"hone/runner/userdata/erased"
 )
 
@@ -28,7 +29,16 @@ func (q *labelQueue) Collect(ctx context.Context) error {
 	for _, warning := range warnings {
 		q.ws.WarnNow(humanize.Printable(warning))
 	}
-	return err
+	switch {
+	case err != nil || !q.hasStudio():
+		return err
+	case !q.task.asksForBoxes && !q.task.isSorted:
+		return q.ws.KeyErrorf("nightly: label_studio: the connection has only classes and boxes; " +
+			"remove this key, and use hone label export with --tool polygon or brush")
+	case q.isCheck:
+		return q.checkStudio(ctx)
+	}
+	return q.syncStudio(ctx)
 }
 
 func (q *labelQueue) Answers(ctx context.Context) (answers steps.Answers, _ error) {
@@ -74,14 +84,31 @@ func (q *labelQueue) Ask(ctx context.Context, name string, photographs plan.Log,
 		Examples:      names,
 		Predictions:   draftsOf(photographs, names, question.Classes),
 	})
-	switch {
-	case err != nil:
-	case q.task.asksForBoxes:
-		q.notef("To draw the boxes in Label Studio: hone label export tasks.json --tool rectangle")
-	case q.task.isSorted:
-		err = q.offerForSorting(ctx, request.Examples, question.Classes, photographs)
+	if err != nil {
+		return request.Total, err
 	}
-	return request.Total, err
+	return request.Total, q.offer(ctx, &request, photographs)
+}
+
+// offer brings a request to the people who label.
+func (q *labelQueue) offer(ctx context.Context, request *api.LabelRequest, photographs plan.Log) error {
+	// An audit makes its requests at once, so it does not try again after a failure. A night has trained meanwhile.
+	isDown := q.day == "" && q.studioState().FailedSince != ""
+	if q.hasStudio() && !q.isCheck && !isDown {
+		if err := q.syncStudio(ctx); err != nil {
+			return err
+		}
+	}
+
+	wantsFolder := !q.hasStudio() || project.Exists(q.sorting().Dir)
+	switch {
+	case q.task.asksForBoxes && !q.hasStudio():
+		q.notef("To correct the boxes in Label Studio, add label_studio: PROJECT_ADDRESS under nightly, " +
+			"or write its tasks with hone label export tasks.json")
+	case q.task.isSorted && wantsFolder:
+		return q.offerForSorting(ctx, request.Examples, request.Classes, photographs)
+	}
+	return nil
 }
 
 // offerForSorting copies the photographs of a request into the folder to-label.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"hone/dataio/labelstudio"
 	"hone/dataio/trainingdata"
 	"hone/loop/keytag"
 	"hone/program/placeholder"
@@ -20,6 +21,7 @@ type NightlyKey struct {
 	Photographs string `json:"photographs" example:"/srv/camera" doc:"The camera's folder. It may have a folder for each day."`
 	Samples     uint64 `json:"samples" default:"200" doc:"The new samples of each night."`
 	Ask         int    `json:"ask" default:"5" doc:"The labels that a night asks for, on average. 0 asks for none."`
+	LabelStudio string `json:"label_studio" example:"http://localhost:8080/projects/7" doc:"The Label Studio project in which people label. The token is in LABEL_STUDIO_API_KEY."`
 	Encoder     string `json:"encoder" example:"facebook/dinov2-small" doc:"The teacher's image encoder: a Hugging Face name or a folder."`
 	Model       string `json:"model" example:"best.pt" doc:"The file or folder in {results} that production needs."`
 	Keep        int    `json:"keep" default:"90" doc:"The number of nights whose samples are trained on."`
@@ -93,6 +95,20 @@ func (p *Project) CheckNightly() error {
 		if p.Predict != "" && !placeholder.Parse(p.Predict).Passes(name) {
 			return p.KeyErrorf("predict: the command needs {model}, {images} and {results}, and lacks {%s}", name)
 		}
+	}
+	return p.checkLabelStudio()
+}
+
+func (p *Project) checkLabelStudio() error {
+	k := p.Nightly
+	if k.LabelStudio == "" {
+		return nil
+	}
+	if _, err := labelstudio.ParseAddress(k.LabelStudio); err != nil {
+		return p.KeyErrorf("nightly: label_studio: %v", err)
+	}
+	if k.Photographs == "" {
+		return p.KeyErrorf("nightly: label_studio: there is nothing to label; add the key photographs, or remove this one")
 	}
 	return nil
 }

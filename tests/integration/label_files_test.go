@@ -18,6 +18,7 @@ import (
 
 	"hone/api"
 	"hone/cli/labelcmd"
+	"hone/dataio/labelling"
 	"hone/internal/lists"
 	"hone/runner/generation/results"
 	"hone/tests/long"
@@ -51,10 +52,10 @@ func importedLabels(t *testing.T, r *api.LabelRequest, file string) string {
 	if err != nil {
 		return err.Error()
 	}
-	if disputes := labelcmd.Select(r, answers, false /* overrule */).Disputes; disputes != nil {
-		return disputes[0].Error()
+	if disputes := labelling.Select(r, answers, false /* overrule */).Disputes; disputes != nil {
+		return disputes[0].Cause.Error()
 	}
-	return strings.Join(lists.Map(answers, func(a labelcmd.Answer) string { return a.Example + "=" + a.Class }), "|")
+	return strings.Join(lists.Map(answers, func(a labelling.Answer) string { return a.Example + "=" + a.Class }), "|")
 }
 
 func inUTF16(text string) string {
@@ -121,7 +122,7 @@ func TestSheetChoosesTheAnswersOfAWorkbook(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "labels.xlsx")
 	book.SaveAs(file)
 
-	var answers []labelcmd.Answer
+	var answers []labelling.Answer
 	app := &cli.App{Flags: labelcmd.Command().Command("import").Flags, Action: func(c *cli.Context) (err error) {
 		answers, err = labelcmd.ReadAnswers(c, labelRequest(nil, "c"), file)
 		return err
@@ -178,8 +179,8 @@ func TestAnnotatorsWhoDisagree(t *testing.T) {
 
 func TestBatchesHaveOneAuthorAndFitIntoRequests(t *testing.T) {
 	large := json.RawMessage(`"` + strings.Repeat("x", 1<<20-2) + `"`)
-	answers := lists.Tabulate(24_000, func(i int) labelcmd.Answer {
-		a := labelcmd.Answer{Author: fmt.Sprint(i % 2), Label: api.Label{Example: fmt.Sprint(i % 2)}}
+	answers := lists.Tabulate(24_000, func(i int) labelling.Answer {
+		a := labelling.Answer{Author: fmt.Sprint(i % 2), Label: api.Label{Example: fmt.Sprint(i % 2)}}
 		if i < 10 {
 			a.Annotation = large
 		}
@@ -187,7 +188,7 @@ func TestBatchesHaveOneAuthorAndFitIntoRequests(t *testing.T) {
 	})
 
 	count := 0
-	for _, batch := range labelcmd.Batches(answers) {
+	for _, batch := range labelling.Batches(answers) {
 		body, _ := json.Marshal(batch)
 		foreign := lists.Count(batch.Labels, func(l api.Label) bool { return l.Example != batch.Author })
 		if len(body) > 4<<20 || len(batch.Labels) > 10_000 || foreign > 0 {

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/cli/labelcmd"
+	"hone/dataio/labelling"
 	"hone/internal/lists"
 )
 
@@ -44,9 +45,9 @@ func overruled(t *testing.T, file string) string {
 		t.Fatal(err)
 	}
 
-	s := labelcmd.Select(correctedRequest(), answers, true /* overrule */)
-	posted := lists.Map(s.Posted, func(a labelcmd.Answer) string { return a.Example + "=" + a.Class })
-	restoring := lists.Count(labelcmd.Batches(s.Posted), func(batch *api.Labels) bool { return batch.Restore })
+	s := labelling.Select(correctedRequest(), answers, true /* overrule */)
+	posted := lists.Map(s.Posted, func(a labelling.Answer) string { return a.Example + "=" + a.Class })
+	restoring := lists.Count(labelling.Batches(s.Posted), func(batch *api.Labels) bool { return batch.Restore })
 	return fmt.Sprintf("%v, %d restoring, %d corrected, %d disputed", posted, restoring, len(s.Corrected), len(s.Disputes))
 }
 

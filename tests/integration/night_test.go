@@ -53,6 +53,7 @@ type nightProject struct {
 	t           *testing.T
 	dir, server string
 	random      *rand.Rand
+	environment []string
 }
 
 func newNightProject(t *testing.T, keys string) *nightProject {
@@ -98,7 +99,7 @@ func (p *nightProject) hone(wantCode int, args ...string) (stdout, stderr string
 	var out, notes strings.Builder
 	cmd := exec.CommandContext(patient(p.t), honeBinary(p.t), args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = p.dir, &out, &notes
-	cmd.Env = append(os.Environ(), "HONE_SERVER="+p.server)
+	cmd.Env = slices.Concat(os.Environ(), p.environment, []string{"HONE_SERVER=" + p.server})
 	if err := cmd.Run(); cmd.ProcessState == nil || cmd.ProcessState.ExitCode() != wantCode {
 		p.t.Fatalf("hone %v: %v, want the exit code %d\n%s%s", args, err, wantCode, out.String(), notes.String())
 	}

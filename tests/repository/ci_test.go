@@ -44,7 +44,7 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 	t.Chdir(root)
 	const (
 		quick = "stages: format nocgo cross lint names vulnerabilities docs tests python\n"
-		all   = " deploy tests python install clients long bench web race race-servers stress\n"
+		all   = " deploy tests python install clients long label-studio bench web race race-servers stress\n"
 
 		listTorch = "mkdir python; echo torch==2 >python/requirements-clients.txt; commit README.md; export HONE_BASE=HEAD; "
 	)

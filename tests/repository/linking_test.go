@@ -71,7 +71,7 @@ var compiledAgain = map[string]string{
 	"loop/sample":         "loop/internal/looptest loop/space",
 	"loop/space":          "loop/internal/looptest",
 	"server/httpapi":      "tests/coordinatortest",
-	"spec":                "dataio/summary runner/project spec/specfile",
+	"spec":                "dataio/labelling dataio/labelstudio dataio/summary runner/project spec/specfile",
 }
 
 func TestOnlyTheListedPackagesAreCompiledAgainForTheTestsOfAnother(t *testing.T) {

@@ -2,28 +2,11 @@ package results
 
 import (
 	"context"
-	"regexp"
 	"strings"
 
 	"hone/api"
+	"hone/dataio/labelling"
 )
-
-// NoneOfThese is the answer for an example of no class, in tables and in Label Studio.
-const NoneOfThese = "none of these"
-
-// convertible matches what a spreadsheet would run as a formula, or convert to a number, a date, a time or a boolean:
-// a text that starts with one of -=+@' or a space, or whose only letters are an exponent's e, am or pm, true or false,
-// or a month. \PL is any character but a letter.
-var convertible = regexp.MustCompile(
-	`(?i)^[-=+@'\s]|^\PL*(e|[ap]m|true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\pL{0,6})?\PL*$`)
-
-// AsText prefixes an apostrophe to a name that a spreadsheet would not keep as it is.
-func AsText(name string) string {
-	if convertible.MatchString(name) {
-		return "'" + name
-	}
-	return name
-}
 
 // Table returns a CSV file for a spreadsheet. Every cell that is not empty is quoted, because a spreadsheet may split at
 // semicolons too.
@@ -33,7 +16,7 @@ func Table(header string, rows [][]string) []byte {
 		cells := make([]string, len(row))
 		for i, cell := range row {
 			if cell != "" {
-				cells[i] = `"` + strings.ReplaceAll(AsText(cell), `"`, `""`) + `"`
+				cells[i] = `"` + strings.ReplaceAll(labelling.AsText(cell), `"`, `""`) + `"`
 			}
 		}
 		text = append(text, strings.Join(cells, ",")+"\n"...)
@@ -68,7 +51,7 @@ func Labels(ctx context.Context, client *api.Client, requests []api.LabelRequest
 	var rows [][]string
 	for _, item := range items {
 		if item.None {
-			item.Class = NoneOfThese
+			item.Class = labelling.NoneOfThese
 		}
 		if item.At != "" {
 			row := []string{item.Example, item.Class, item.Author, string(item.Annotation), item.StatedAuthor, item.StartedFrom}

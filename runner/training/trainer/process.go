@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"hone/dataio/labelstudio"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/program/child"
@@ -39,12 +40,17 @@ exec /bin/sh -ec "$1"`
 const StopGrace = 5 * time.Second
 
 // jobEnvironment returns the variables of the project's setup and training job. They write to Hone for the user, so
-// they keep the user's token. On a secure server they get no credentials of the lake (C34).
+// they keep the user's token. On a secure server they get no credentials of the lake (C34). Label Studio's token is
+// theirs only if it is not Hone's.
 func (t *Runner) jobEnvironment() []string {
+	inherited := []string{"HONE_SERVER", "HONE_TOKEN*"}
 	if child.ReadOnly(t.Client, nil) == nil {
-		return os.Environ()
+		inherited = []string{"HONE_*", "AWS_*"}
 	}
-	return child.Environment(append([]string{"HONE_SERVER", "HONE_TOKEN*"}, t.PassEnv...)...)
+	if t.Nightly == nil || t.Nightly.LabelStudio == "" {
+		inherited = append(inherited, labelstudio.TokenVariable)
+	}
+	return child.Environment(append(inherited, t.PassEnv...)...)
 }
 
 // runCommand runs a shell command line in a process group of its own, and copies its output to out. No process of the

@@ -4,12 +4,14 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"hone/api"
+	"hone/runner/project"
 	"hone/runner/project/foldertest"
 )
 
@@ -20,7 +22,7 @@ func checkJobVariables(t *testing.T, token, want string) {
 	t.Setenv("HONE_TOKEN", token)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "key")
 	t.Setenv("AWS_REGION", "region")
-	r := &Runner{Client: api.FromEnv(""), PassEnv: []string{"AWS_REGION"}}
+	r := &Runner{Project: new(project.Project), Client: api.FromEnv(""), PassEnv: []string{"AWS_REGION"}}
 
 	const command = `printf %s "$HONE_TOKEN,$AWS_SECRET_ACCESS_KEY,$AWS_REGION"`
 	var got strings.Builder
@@ -40,6 +42,21 @@ func TestOnASecureServerAJobGetsTheTokenButNoLakeCredentials(t *testing.T) {
 
 func TestWithoutATokenAJobGetsTheWholeEnvironment(t *testing.T) {
 	checkJobVariables(t, "", ",key,region")
+}
+
+func TestAJobGetsLabelStudiosTokenOnlyIfItIsNotHones(t *testing.T) {
+	t.Setenv("LABEL_STUDIO_API_KEY", "secret")
+	r := &Runner{Project: new(project.Project), Client: api.FromEnv("")}
+	hasToken := func() bool { return slices.Contains(r.jobEnvironment(), "LABEL_STUDIO_API_KEY=secret") }
+
+	withoutKey := hasToken()
+	r.Nightly = &project.NightlyKey{LabelStudio: "http://localhost/projects/1"}
+	withKey := hasToken()
+	r.PassEnv = []string{"LABEL_STUDIO_*"}
+
+	if !withoutKey || withKey || !hasToken() {
+		t.Errorf("without the key %v, with it %v, and with --pass-env %v", withoutKey, withKey, hasToken())
+	}
 }
 
 func TestNoProcessOfAFailedJobSurvivesInAnotherSession(t *testing.T) {
