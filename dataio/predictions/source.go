@@ -136,6 +136,7 @@ func (s *scanner) imageOfFile(name string) string {
 
 func (s *scanner) scanFolder(ctx context.Context, dir string) error {
 	var others []string
+	hasFiles := false
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || (!records.IsTable(name) && records.Extension(name) != ".txt") {
 			return err
@@ -145,6 +146,7 @@ func (s *scanner) scanFolder(ctx context.Context, dir string) error {
 			others = append(others, name)
 			return nil
 		}
+		hasFiles = true
 		if err := s.scanFile(ctx, filepath.Join(dir, name)); err != nil {
 			return fmt.Errorf("%s: %w", humanize.Printable(name), err)
 		}
@@ -153,6 +155,8 @@ func (s *scanner) scanFolder(ctx context.Context, dir string) error {
 	switch {
 	case err != nil || s.rows > 0:
 		return err
+	case hasFiles:
+		return errNoRows
 	case others == nil:
 		return errNoFiles
 	}

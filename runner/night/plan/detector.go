@@ -22,6 +22,8 @@ const (
 	minPrecision = 0.01
 	// minForDetectorLead is higher than a figure's minimum, because a challenger is tested every night.
 	minForDetectorLead = 15
+	// On so few answers, the far tails of a bootstrap are too thin. A challenger's p-value is raised by tailFactor.
+	tailFactor = 5
 	// Tonight's model predicts the newest maxUnlabelledWitnesses photographs without an answer, and maxAnsweredWitnesses with one.
 	maxUnlabelledWitnesses = 300
 	maxAnsweredWitnesses   = 60
@@ -115,7 +117,7 @@ func (d Detector) lead(l Log, model string, predictionOf func(*Photograph) Predi
 	if c == nil {
 		return nil, 1
 	}
-	return &api.Lead{Value: c.Old - c.New, Interval: c.Loss, Answers: len(own)}, c.P
+	return &api.Lead{Value: c.Old - c.New, Interval: c.Loss, Answers: len(own)}, min(1, tailFactor*c.P)
 }
 
 func (d Detector) witnesses(_ *api.Night, candidates Log) Log {

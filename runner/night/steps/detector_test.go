@@ -112,13 +112,13 @@ func TestEqualDetectorsAreRarelyRefusedOrRolledBack(t *testing.T) {
 	const seeds, nights = 20, 60
 	var refused, corrected int
 	for seed := range uint64(seeds) {
-		w := playDetector(t, seed, steadyDays(nights, 0.2))
+		w := playDetector(t, 100+seed, steadyDays(nights, 0.2))
 		refused += lists.Count(w.history().Standing.Nights, func(n *api.Night) bool { return n.State == api.NightRefused })
 		corrected += min(1, len(w.corrections()))
 	}
 
 	t.Logf("%d of %d models were refused, and production was corrected in %d of %d seeds", refused, seeds*nights, corrected, seeds)
-	if refused > seeds*nights/10 || corrected > seeds/5 {
+	if refused > seeds*nights/20 || corrected > seeds/5 {
 		t.Error("those are too many")
 	}
 }
