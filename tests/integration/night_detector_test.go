@@ -42,7 +42,7 @@ func newDetectorProject(t *testing.T, style string) *nightProject {
 	p := newNightProject(t, "photographs: camera")
 	generator := strings.Replace(nightGenerator, `["image.png"]`, `["image.png", "boxes.json"]`, 1)
 	generator = strings.Replace(generator, `return {`,
-		`return {"boxes.json": b'[{"class": "%c", "box": [0, 0, 8, 16]}]' % draft.rng.choice(b"ab"), `, 1)
+		`return {"boxes.json": b'[{"class": "%c", "box": [0, 0, 8, %f]}]' % (draft.rng.choice(b"ab"), draft.rng.uniform(8, 16)), `, 1)
 	writeProjectFile(t, p.dir, "generator.py", generator)
 	writeProjectFile(t, p.dir, "train.py", boxTrainer)
 	writeProjectFile(t, p.dir, "campaign.yaml", "{name: c, space: s, generator: g, samples: 40}")
