@@ -1,7 +1,6 @@
 package report
 
 import (
-	"encoding/json"
 	"fmt"
 	"html/template"
 	"image"
@@ -56,7 +55,7 @@ type markedBox struct {
 
 // MarkBoxes matches an example's prediction with its answer, as the mAP50 does.
 func MarkBoxes(item *api.LabelledItem) *MarkedBoxes {
-	objects, hasAnswer := answeredObjects(&item.Label)
+	objects, hasAnswer := detection.ObjectsOf(&item.Label)
 	m := &MarkedBoxes{HasAnswer: hasAnswer, HasPrediction: item.Prediction != nil}
 
 	var ranked []detection.Detection
@@ -88,25 +87,6 @@ func MarkBoxes(item *api.LabelledItem) *MarkedBoxes {
 	lists.SortBy(m.boxes, func(b markedBox) int { return slices.Index(markOrder, b.mark) })
 	m.count()
 	return m
-}
-
-// answeredObjects returns the objects of an answer that is a list of boxes, or "none of these".
-func answeredObjects(label *api.Label) (objects []annotation.Object, ok bool) {
-	var regions []struct {
-		Class string
-		Box   *annotation.Box
-	}
-	if err := json.Unmarshal(label.Annotation, &regions); err != nil {
-		return nil, label.None
-	}
-
-	for _, region := range regions {
-		if region.Box == nil {
-			return nil, false
-		}
-		objects = append(objects, annotation.Object{Class: region.Class, Box: *region.Box})
-	}
-	return objects, true
 }
 
 func (m *MarkedBoxes) count() {

@@ -4,20 +4,21 @@ import (
 	"encoding/json"
 	"slices"
 
+	"hone/api"
 	"hone/internal/lists"
 	"hone/media/annotation"
 )
 
-// ObjectsOf returns the objects in the annotation of a person's answer. A polygon counts by the box that encloses it. ok is
-// false unless each region is a rectangle or a polygon.
-func ObjectsOf(answer json.RawMessage) (objects []annotation.Object, ok bool) {
+// ObjectsOf returns the objects in a person's answer. A polygon counts by the box that encloses it, and "none of these" has no
+// objects. ok is false for any other kind of answer.
+func ObjectsOf(answer *api.Label) (objects []annotation.Object, ok bool) {
 	var regions []struct {
 		Class   string
 		Box     *annotation.Box
 		Polygon [][2]float64
 	}
-	if json.Unmarshal(answer, &regions) != nil {
-		return nil, false
+	if json.Unmarshal(answer.Annotation, &regions) != nil {
+		return nil, answer.None
 	}
 
 	for _, region := range regions {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"hone/api"
 	"hone/internal/lists"
 	"hone/media/annotation"
 )
@@ -130,17 +131,20 @@ func TestDraftsHaveOneBoxForEachObjectThatIsWorthCorrecting(t *testing.T) {
 	if want := []Detection{{"nut", at(0), 0.3}, {"nut", at(20), 0.2}}; !slices.Equal(drafts, want) {
 		t.Errorf("got %v; want %v", drafts, want)
 	}
-	if Threshold([]Image{{Objects: image.Objects, Found: image.Found[:1]}}) != nil {
-		t.Error("a detector that finds nothing has a threshold")
+
+	clutter := lists.Tabulate(20, func(i int) Detection { return Detection{"nut", at(100 + 20*float64(i)), 0.5} })
+	if Threshold([]Image{{Objects: image.Objects, Found: append(clutter, image.Found...)}}) != nil {
+		t.Error("a detector whose boxes are nearly all false has a threshold")
 	}
 }
 
 func TestAnAnswersPolygonCountsByItsBox(t *testing.T) {
-	objects, ok := ObjectsOf([]byte(`[{"class": "nut", "box": [0, 0, 10, 10]}, {"class": "nut", "polygon": [[20, 0], [30, 5], [25, 10]]}]`))
+	const regions = `[{"class": "nut", "box": [0, 0, 10, 10]}, {"class": "nut", "polygon": [[20, 0], [30, 5], [25, 10]]}]`
+	objects, ok := ObjectsOf(&api.Label{Annotation: []byte(regions)})
 	if !ok || objects[0].Box != at(0) || objects[1].Box != at(20) {
 		t.Errorf("got %+v", objects)
 	}
-	if _, ok := ObjectsOf([]byte(`[{"class": "nut", "label_studio_rle": [1]}]`)); ok {
+	if _, ok := ObjectsOf(&api.Label{Annotation: []byte(`[{"class": "nut", "label_studio_rle": [1]}]`)}); ok {
 		t.Error("a brush mask has a box")
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"hone/media/annotation"
 )
 
+// Under the F1 minF1, it is quicker to draw the boxes than to correct them.
+const minF1 = 0.2
+
 // Drafts returns the boxes that a person gets to correct: one for each object, among the detections from a threshold on.
 func Drafts(found []Detection, threshold float64) (drafts []Detection) {
 	for _, d := range Ranked(found) {
@@ -20,7 +23,7 @@ func Drafts(found []Detection, threshold float64) (drafts []Detection) {
 }
 
 // Threshold returns the score from which the [Drafts] have the highest F1 on some labelled images. It ignores the classes,
-// because a class is quicker to change than a box is to draw. It returns nil if no detection has found an object.
+// because a class is quicker to change than a box is to draw. It returns nil if no score reaches minF1.
 func Threshold(images []Image) *float64 {
 	scored := lists.Map(images, func(m Image) Scored {
 		var classless Image
@@ -36,7 +39,8 @@ func Threshold(images []Image) *float64 {
 	lists.SortBy(marks, func(m Mark) float64 { return -m.Score })
 
 	var threshold *float64
-	var hits, bestF1 float64
+	hits := 0.0
+	bestF1 := minF1
 	objects := countObjects(scored)
 	for i, mark := range marks {
 		if mark.IsHit {

@@ -187,19 +187,28 @@ func (e *evaluator) shapesError(path string) error {
 
 // draftsOf returns the predictions of a label request, by example. They have only the offered classes, in their spelling.
 func draftsOf(photographs plan.Log, examples, offered []string) map[string]api.Prediction {
+	// A request's body has up to 4 MiB, and the server refuses the boxes of a model that has diverged.
+	const maxBoxes, maxExtent = 20_000, 1e6
+
 	drafts := map[string]api.Prediction{}
+	total := 0
 	for i, p := range photographs {
-		draft := api.Prediction{Model: p.Draft.Model, Boxes: []api.PredictedBox{}}
+		total += len(p.Draft.Boxes)
+		if p.Draft.Model == "" || total > maxBoxes {
+			continue
+		}
+
+		draft := api.Prediction{Model: p.Draft.Model}
 		classes := lists.Map(p.Draft.Boxes, func(d detection.Detection) string { return d.Class })
 		for j, class := range evidence.MatchClasses(offered, classes) {
-			if d := p.Draft.Boxes[j]; class >= 0 && d.Box.Width*d.Box.Height > 0 {
+			d := p.Draft.Boxes[j]
+			extent := max(math.Abs(d.Box.X), math.Abs(d.Box.Y), d.Box.Width, d.Box.Height)
+			if class >= 0 && d.Box.Width*d.Box.Height > 0 && extent <= maxExtent {
 				box := [4]float64{d.Box.X, d.Box.Y, d.Box.Width, d.Box.Height}
 				draft.Boxes = append(draft.Boxes, api.PredictedBox{Class: offered[class], Box: box, Score: d.Score})
 			}
 		}
-		if draft.Model != "" {
-			drafts[examples[i]] = draft
-		}
+		drafts[examples[i]] = draft
 	}
 	return drafts
 }

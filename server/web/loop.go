@@ -30,8 +30,8 @@ type loopRow struct {
 	// Model is empty for an action on no model, and for a night without one.
 	Model, Text   string
 	Fixed, Random string
-	// RandomDetail has the interval and the days of Random, and Unseen the losses that the night could not rule out.
-	RandomDetail, Unseen string
+	// RandomDetail has the interval and the days of Random.
+	RandomDetail string
 }
 
 var nightTones = map[string]string{
@@ -108,33 +108,10 @@ func newLoopRow(e api.LoopEntry) loopRow {
 			row.RandomDetail = interval + humanize.Optional(" · %s", row.RandomDetail)
 		}
 	}
-	isInReason := strings.Contains(n.Reason, "gone unseen")
-	if n.State != api.NightRefused && !isInReason {
-		row.Unseen = describeUnseenLosses(n.Comparisons)
-	}
 	return row
 }
 
 // formatFigure names a figure's metric, because the fixed set and the answers may have different ones.
 func formatFigure(f *api.ModelFigure) string {
 	return humanize.Optional("%s ", f.Metric) + promotion.Format(f.Metric, f.Value)
-}
-
-// describeUnseenLosses states for each set the loss that its first comparison, that with production, cannot rule out.
-func describeUnseenLosses(comparisons []api.NightComparison) string {
-	var losses []string
-	isStated := map[string]bool{}
-	for _, c := range comparisons {
-		if c.PossibleLoss <= 0 || isStated[c.EvalSet] {
-			continue
-		}
-		isStated[c.EvalSet] = true
-
-		loss := fmt.Sprintf("%.1f points", 100*c.PossibleLoss)
-		if c.Metric != "" {
-			loss = fmt.Sprintf("%.2g in %s", c.PossibleLoss, c.Metric)
-		}
-		losses = append(losses, "up to "+loss+humanize.Optional(" on %s", c.EvalSet))
-	}
-	return humanize.Optional("A loss could have gone unseen: %s.", strings.Join(losses, "; "))
 }

@@ -24,7 +24,6 @@ func detectorsLoop() api.Loop {
 			State:       api.NightPromoted,
 			Model:       &api.NightModel{Name: model},
 			Figures:     []api.ModelFigure{{Model: model, Metric: "map50_95", Value: .4}, random},
-			Comparisons: []api.NightComparison{{EvalSet: "held-out@1", Metric: "map50", PossibleLoss: .083}},
 			Photographs: &api.NightPhotographs{Dataset: "photos@1"},
 		}})
 	}
@@ -45,12 +44,12 @@ func TestEachMetricOfALoopHasItsOwnChart(t *testing.T) {
 	}
 }
 
-func TestALoopsPageStatesIntervalsDaysAndUnseenLosses(t *testing.T) {
+func TestALoopsPageStatesIntervalsAndDays(t *testing.T) {
 	ui, _ := newUI(map[string]any{"GET /v1/loops/lab": detectorsLoop()})
 
 	html := visit(ui, "/loops/lab", nil).Body.String()
 
-	for _, want := range []string{"map50_95 0.4", "0.5 to 0.7 · 2025-02-20 to 2025-03-02", "up to 0.083 in map50 on held-out@1"} {
+	for _, want := range []string{"map50_95 0.4", "0.5 to 0.7 · 2025-02-20 to 2025-03-02"} {
 		if !strings.Contains(html, want) {
 			t.Errorf("the page lacks %q:\n%s", want, html)
 		}

@@ -44,15 +44,15 @@ func (Detector) isMeasured(p *Photograph) bool {
 	if p.Stratum == 0 || p.Production.Model == "" || p.Answer == nil {
 		return false
 	}
-	_, hasBoxes := detection.ObjectsOf(p.Answer.Annotation)
-	return hasBoxes || p.Answer.None
+	_, hasBoxes := detection.ObjectsOf(p.Answer)
+	return hasBoxes
 }
 
 // imageOf returns a prediction with the objects of a photograph's answer, if it has one. Each class has one spelling.
 func imageOf(p *Photograph, prediction Prediction) detection.Image {
 	var objects []annotation.Object
 	if p.Answer != nil {
-		objects, _ = detection.ObjectsOf(p.Answer.Annotation) // "none of these" has no objects
+		objects, _ = detection.ObjectsOf(p.Answer) // the callers measure only answers with boxes
 	}
 	return withClassKeys(detection.Image{Found: prediction.Boxes, Objects: objects})
 }
@@ -208,7 +208,7 @@ func (d Detector) Draft(l, photographs Log, night *api.Night, predictionOf func(
 // Detections are a detector's results on each image of the fixed set.
 type Detections struct {
 	Images []detection.Scored
-	// Threshold is the score with the best F1 there. It is nil if the detector has found no object.
+	// Threshold is the score with the best F1 there. It is nil if the detector is too poor for one.
 	Threshold *float64 `json:",omitempty"`
 	// Estimate is nil if the set has no object.
 	Estimate *detection.Estimate `json:",omitempty"`

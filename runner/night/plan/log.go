@@ -61,7 +61,7 @@ type Prediction struct {
 	// Margin is low if the classifier is unsure, and nil if it gives no scores. The teacher's is the margin of the teacher
 	// and production together.
 	Margin *float64 `json:",omitempty"`
-	// Boxes are a detector's result.
+	// Boxes are a detector's result, by descending score.
 	Boxes []detection.Detection `json:",omitempty"`
 }
 
@@ -97,9 +97,19 @@ func (l Log) Renewed(current Log, labelled []*Photograph, open []string) Log {
 		if label := answered[p.Example]; label != nil {
 			p.Answer = label.Answer
 		}
+		if p.Stratum != 0 && !p.IsDrawn {
+			p.Production.Boxes = withoutFaint(p.Production.Boxes)
+		}
 		p.IsAsked = p.Answer != nil || isOpen[p.Example]
 		return p
 	})
+}
+
+// withoutFaint shortens the ranked detections of a photograph that its night has not drawn. Only an audit would need the faint
+// ones, which may be hundreds.
+func withoutFaint(ranked []detection.Detection) []detection.Detection {
+	const fewest, minScore = 20, 0.05
+	return lists.Head(ranked, max(fewest, lists.Count(ranked, func(d detection.Detection) bool { return d.Score >= minScore })))
 }
 
 func byExample(photographs []*Photograph) map[string]*Photograph {
