@@ -3,6 +3,7 @@ package night
 import (
 	"context"
 	"errors"
+	"os"
 
 	"hone/api"
 	"hone/api/queuename"
@@ -30,8 +31,10 @@ func (q *labelQueue) Collect(ctx context.Context) error {
 		q.ws.WarnNow(humanize.Printable(warning))
 	}
 	switch {
-	case err != nil || !q.hasStudio():
+	case err != nil:
 		return err
+	case !q.hasStudio():
+		return os.RemoveAll(q.studioFile()) // no erasure would reach its names
 	case !q.task.asksForBoxes && !q.task.isSorted:
 		return q.ws.KeyErrorf("nightly: label_studio: the connection has only classes and boxes; " +
 			"remove this key, and use hone label export with --tool polygon or brush")
