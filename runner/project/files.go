@@ -85,12 +85,18 @@ func digestOf(name string) string {
 	}
 	if name == "hone.yaml" || name == "hone.yml" {
 		text = slotsLine.ReplaceAll(text, nil)
+		text = labelStudioKey.ReplaceAll(text, nil)
 	}
 	return fmt.Sprintf("%x", sha256.Sum256(text))
 }
 
 // slotsLine matches the keys that change no result. Setting one is no edit, so that a run resumes with it.
 var slotsLine = regexp.MustCompile(`(?m)^(slots|gpus|unit_timeout|start_timeout):.*\n?`)
+
+// labelStudioKey matches nightly's key label_studio, which changes no result either: on a line of its own, or within braces
+// with one of its commas.
+var labelStudioKey = regexp.MustCompile(`(?m)^ +label_studio: *[^\s,}]+,? *(#.*)?\r?$\n?|` +
+	`, *label_studio: *[^\s,}]+|label_studio: *[^\s,}]+, *`)
 
 // commandLines returns all of the project's commands as one text.
 func (p *Project) commandLines() string {

@@ -3,6 +3,7 @@ package project
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +22,32 @@ func checkChangedFile(t *testing.T, p *Project, earlier *Sources, want string) {
 func checkUnchanged(t *testing.T, p *Project, earlier *Sources) {
 	t.Helper()
 	checkChangedFile(t, p, earlier, "")
+}
+
+func TestNamingALabelStudioIsNoEdit(t *testing.T) {
+	const key = `label_studio: "http://host:8080/projects/7/data?tab=1"`
+	for without, versions := range map[string][]string{
+		"nightly: {model: m, ask: 5}\n": {
+			"nightly: {" + key + ", model: m, ask: 5}\n",
+			"nightly: {model: m, " + key + ", ask: 5}\n",
+			"nightly: {model: m, ask: 5, label_studio: http://other/projects/8}\n",
+		},
+		"nightly:\n  model: m\n": {
+			"nightly:\n  " + key + "\n  model: m\n",
+			"nightly:\n  model: m\n  " + key + " # ours",
+		},
+	} {
+		p := newProject(t)
+		foldertest.Must(t, os.WriteFile("hone.yaml", []byte(without), 0o644))
+		before := completeRun(t, p)
+
+		for _, version := range versions {
+			foldertest.Must(t, os.WriteFile("hone.yaml", []byte(version), 0o644))
+			checkUnchanged(t, p, before)
+			foldertest.Must(t, os.WriteFile("hone.yaml", []byte(strings.Replace(version, "model: m", "model: n", 1)), 0o644))
+			checkChangedFile(t, p, before, "hone.yaml")
+		}
+	}
 }
 
 func TestAnEditIsDetectedAtAnyDepthAndInAnyFormat(t *testing.T) {

@@ -229,7 +229,7 @@ func playClassifierNights(t *testing.T, studio *studioProject) {
 
 	n.edit("hone.yaml", "/data?tab=2", "/")
 	second := n.night(2).Night
-	if second.Model.Labels != len(tasks) || len(tasks) != 14 || !strings.HasPrefix(second.Round, "c-nightly-1@") {
+	if second.Model.Labels != len(tasks) || len(tasks) != 14 || second.Edit != "" || !strings.HasPrefix(second.Round, "c-nightly-1@") {
 		t.Errorf("after %d answers and an edit of the key: %+v, %+v", len(tasks), second, second.Model)
 	}
 	n.requireOneTaskEach(0)
