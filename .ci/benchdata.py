@@ -4,6 +4,7 @@ With these files, .ci/bench runs the parts that are skipped without the datasets
 """
 
 import gzip
+import json
 import struct
 import sys
 from pathlib import Path
@@ -53,6 +54,17 @@ def gtsrb(folder: Path, count: int) -> None:
         np.savez(folder / f"{split}.npz", images=images, labels=np.arange(count) % 43)
 
 
+def detections(folder: Path, count: int) -> None:
+    """Writes two trainings of bench/real/scene_detections.py, whose models find each object with a random score."""
+    folder.mkdir()
+    card = {"class": "ace", "box": [10, 10, 50, 70]}
+    for seed in range(2):
+        found = [[card | {"score": score}] for score in random.random(count)]
+        models = {name: {"test": found, "pool": found} for name in ("sound", "worse", "ruined")}
+        training = {"task": "cards", "testSet": "test", "objects": [[card]] * count, "trainedOn": [seed]}
+        (folder / f"{seed}.json").write_text(json.dumps(training | models))
+
+
 if __name__ == "__main__":
     directory = Path(sys.argv[1])
     adult(directory / "adult-train.csv", 2000)
@@ -62,4 +74,5 @@ if __name__ == "__main__":
     banking77(directory / "banking77.csv", 90)
     mnist(directory / "mnist", "t10k", 100)
     gtsrb(directory / "gtsrb", 86)
+    detections(directory / "detections", 50)
     Image.fromarray(skimage.data.camera()).save(directory / "photograph.png")  # one class instead of ten

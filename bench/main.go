@@ -12,6 +12,7 @@ import (
 	"hone/bench/accept"
 	"hone/bench/analytics"
 	"hone/bench/decision"
+	"hone/bench/detectors"
 	"hone/bench/dispatch"
 	"hone/bench/gates"
 	"hone/bench/lineage"
@@ -46,7 +47,7 @@ func main() {
 		Commands: []*cli.Command{
 			decision.Command(), accept.Command(), scheduling.Command(), dispatch.Command(), worker.Command(),
 			loader.Command(), analytics.Command(), lineage.Command(), scale.Command(),
-			real.Command(), gates.Command(writeGates), web.Command(), dispatch.CoreNodeCommand(),
+			real.Command(), detectors.Command(), gates.Command(writeGates), web.Command(), dispatch.CoreNodeCommand(),
 		},
 	}
 
