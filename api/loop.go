@@ -74,6 +74,8 @@ type NightPhotographs struct {
 	LastAnswered  string `json:"last_answered,omitempty" format:"date" doc:"The day of the newest photograph with an answer"`
 
 	DarkSites []DarkSite `json:"dark_sites,omitempty"`
+	// LabelStudioFailed omits the cause, which the night's log has: any viewer may read the history.
+	LabelStudioFailed bool `json:"label_studio_failed,omitempty" doc:"The night could not use Label Studio"`
 }
 
 // DarkSite is a site in the camera's folder whose photographs have stopped, or have lost their brightness.

@@ -45,6 +45,8 @@ func (q *labelQueue) Collect(ctx context.Context) error {
 }
 
 func (q *labelQueue) Answers(ctx context.Context) (answers steps.Answers, _ error) {
+	answers.IsIncomplete = q.studioState().FailedSince != ""
+
 	// The queue is read first, so that an answer which arrives meanwhile is in at least one of the two.
 	queue, err := q.ws.Client.LabelQueue(ctx, q.name, q.photographsName(), false /* expired */)
 	if errors.Is(err, loop.ErrNotFound) { // the loop has asked for no label

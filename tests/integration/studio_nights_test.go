@@ -235,6 +235,29 @@ func playClassifierNights(t *testing.T, studio *studioProject) {
 	n.requireOneTaskEach(0)
 }
 
+func TestALastingOutageOfLabelStudioRaisesAnAlert(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	studio, _ := newStandInProject(t)
+	n := newStudioNights(t, studio, legacyToken, false /* isDetector */)
+	hasAlert := func(result night.Result) bool {
+		return slices.ContainsFunc(result.Loop.Steps, func(step api.LoopStep) bool {
+			return step.Alert != "" && strings.Contains(step.Summary, "Label Studio")
+		})
+	}
+
+	studio.setFault(studioOutage)
+	first := hasAlert(n.night(1, "502"))
+	second := hasAlert(n.night(2, "could not since "+dayOfNight(1)))
+	studio.setFault(nil)
+	third := hasAlert(n.night(3))
+
+	if first || !second || third {
+		t.Errorf("the nights had an alert: %v, %v, %v", first, second, third)
+	}
+	n.requireOneTaskEach(0)
+}
+
 func TestADetectorsNightsUseLabelStudio(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()

@@ -16,6 +16,8 @@ const (
 	// An alert is raised after maxRefusals refused models in a row, or maxNightsWithoutPhotographs.
 	maxRefusals                 = 4
 	maxNightsWithoutPhotographs = 3
+	// maxNightsWithoutLabelStudio raises an alert long before the unsent questions expire.
+	maxNightsWithoutLabelStudio = 2
 	// maxNamedDatasets is the number of a model's datasets that a summary names.
 	maxNamedDatasets = 4
 )
@@ -60,19 +62,26 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 		add("undelivered", "hone night", "Model %s is not deployed: %s. The next command tries again.", e.Model,
 			cmp.Or(e.Reason, "the command on_promotion has failed"))
 	}
-	if nights := s.nightsWithoutPhotographs(); nights >= maxNightsWithoutPhotographs {
+	hasFailed := func(p *api.NightPhotographs) bool { return p.LabelStudioFailed }
+	if nights := s.latestNightsThat(hasFailed); nights >= maxNightsWithoutLabelStudio {
+		add("label-studio", "hone night --check", "The loop %s has been unable to use Label Studio for %d nights. "+
+			"It gets no answers, and deletes no erased task.", name, nights)
+	}
+	hasNone := func(p *api.NightPhotographs) bool { return p.Imported == 0 }
+	if nights := s.latestNightsThat(hasNone); nights >= maxNightsWithoutPhotographs {
 		add("photographs", "hone night --check", "The loop %s has had no new photographs for %d nights. Check the camera and its folder.",
 			name, nights)
 	}
 	return append(problems, s.siteProblems(name)...)
 }
 
-func (s *Standing) nightsWithoutPhotographs() (count int) {
+// latestNightsThat counts the decided nights in a row, up to the last, whose photographs meet a condition.
+func (s *Standing) latestNightsThat(condition func(*api.NightPhotographs) bool) (count int) {
 	for _, n := range slices.Backward(s.Nights) {
 		if !IsDecided(n) {
 			continue
 		}
-		if n.Photographs == nil || n.Photographs.Imported > 0 {
+		if n.Photographs == nil || !condition(n.Photographs) {
 			break
 		}
 		count++

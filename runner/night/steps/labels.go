@@ -18,6 +18,8 @@ type recent struct {
 	datasets []string
 	labelled []*plan.Photograph
 	log      plan.Log
+	// isIncomplete is as in [Answers].
+	isIncomplete bool
 }
 
 // readRecent reads the answers, and renews the log up to a night.
@@ -30,6 +32,7 @@ func (l *Loop) readRecent(ctx context.Context, night *api.Night) (r recent, _ er
 		return r, err
 	}
 	r.datasets = answers.Datasets
+	r.isIncomplete = answers.IsIncomplete
 	r.labelled = l.History.Labelled(night, answers.Rows)
 	if err := l.World.Photographs.FetchLabelled(ctx, r.labelled); err != nil {
 		return r, err
@@ -54,6 +57,9 @@ func (l *Loop) readRecent(ctx context.Context, night *api.Night) (r recent, _ er
 // readLabels reads the answers to the earlier nights' requests.
 func (a *attempt) readLabels(ctx context.Context) (err error) {
 	a.recent, err = a.loop.readRecent(ctx, a.night)
+	if a.night.Photographs != nil {
+		a.night.Photographs.LabelStudioFailed = a.isIncomplete
+	}
 	return err
 }
 

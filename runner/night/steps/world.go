@@ -119,6 +119,8 @@ type Answers struct {
 	Rows     []api.Row
 	// Open has the examples that await an answer.
 	Open []string
+	// IsIncomplete is set if Label Studio has failed, and may have further answers.
+	IsIncomplete bool
 }
 
 // Labels is the queue in which people label photographs.
