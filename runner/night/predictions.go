@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"hone/dataio/predictions"
+	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/runner/night/files"
@@ -60,6 +61,8 @@ func (e *evaluator) tableError(path string, err error) error {
 	name := humanize.Printable(filepath.Base(path))
 	if path == e.predictionsDir() {
 		name = "{results}"
+	} else if filetree.IsDir(path) {
+		name = "{results}/" + name
 	}
 	return e.ws.KeyErrorf("predict: %s: %w", name, err)
 }

@@ -300,9 +300,8 @@ func (s *Standing) Decide(n *api.Night, c Conditions) {
 	if production := s.Production(); production != nil {
 		passed = "it is not significantly worse than " + production.Model.Name
 	}
-	if u := c.Unseen; u != nil {
-		passed += fmt.Sprintf(" (on %s, a loss of up to %.0f points of %s could have gone unseen)",
-			humanize.Count(u.Examples, "photograph"), math.Ceil(100*u.PossibleLoss), u.Metric)
+	if c.Unseen != nil {
+		passed += fmt.Sprintf(" (on %s, %s)", humanize.Count(c.Unseen.Examples, "photograph"), describeUnseen(c.Unseen))
 	}
 	isStale := func(c api.NightComparison) bool { return c.IsTolerated && c.Against == s.Production().Model.Name }
 	if c, found := lists.First(n.Comparisons, isStale); found {
@@ -335,6 +334,14 @@ func (s *Standing) Decide(n *api.Night, c Conditions) {
 		n.State = api.NightPromoted
 		n.Reason = passed
 	}
+}
+
+func describeUnseen(c *api.NightComparison) string {
+	if c.PossibleLoss == 0 {
+		return "a loss is unlikely"
+	}
+	points := humanize.Count(int(math.Ceil(100*c.PossibleLoss)), "point")
+	return fmt.Sprintf("a loss of up to %s of %s could have gone unseen", points, c.Metric)
 }
 
 // refusingLoss returns the first comparison that refuses a night's model, or nil.
