@@ -73,7 +73,8 @@ type NightPhotographs struct {
 	NeededAnswers int    `json:"needed_answers,omitempty" doc:"The answers that a figure needs. Omitted if no answer can measure the models"`
 	LastAnswered  string `json:"last_answered,omitempty" format:"date" doc:"The day of the newest photograph with an answer"`
 
-	DarkSites []DarkSite `json:"dark_sites,omitempty"`
+	DarkSites   []DarkSite `json:"dark_sites,omitempty"`
+	LabelStudio string     `json:"label_studio,omitempty" maxLength:"2048" doc:"The address of the project in which people label them"`
 	// LabelStudioFailed omits the cause, which the night's log has: any viewer may read the history.
 	LabelStudioFailed bool `json:"label_studio_failed,omitempty" doc:"The night could not use Label Studio"`
 }

@@ -88,6 +88,18 @@ func elements(tool string, classes []string) (lines string) {
 	return lines
 }
 
+// labelColours are far apart. Label Studio's own depend on a class's name, and may be nearly equal.
+var labelColours = strings.Fields("#ff0000 #0099ff #00cc00 #ff00ff #ff9900 #009999 #9900ff #cccc00 #996600 #ff99ff")
+
+// withColours gives each label in some of Hone's elements a colour, after those of the project's earlier labels.
+func withColours(text string, earlier int) string {
+	parts := strings.Split(text, "<Label ")
+	for i := 1; i < len(parts); i++ {
+		parts[i] = fmt.Sprintf("background=%q %s", labelColours[(earlier+i-1)%len(labelColours)], parts[i])
+	}
+	return strings.Join(parts, "<Label ")
+}
+
 // form is the part of a labelling configuration that Hone's tasks use: an image, and one control for it.
 type form struct {
 	// control and image are the names of the two tags. imageKey is the key of the image in a task's data.

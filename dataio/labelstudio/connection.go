@@ -33,8 +33,8 @@ type Connection struct {
 // Report says what a sync has done, also if it has then failed.
 type Report struct {
 	Recorded, Sent, Deleted int
-	// Waiting counts the open examples that have a task.
-	Waiting int
+	// Skipped counts the open examples whose task a person has skipped.
+	Skipped int
 	// Warnings name what a person should repair.
 	Warnings []string
 }
@@ -101,9 +101,9 @@ func (s *sync) configure(ctx context.Context, question *api.LabelQuestion) (*for
 	var config string
 	switch {
 	case isBlank(s.settings.Config):
-		config = NewConfig(question, ToolFor(question))
+		config = withColours(NewConfig(question, ToolFor(question)), 0)
 	case missing != "":
-		config = f.withLines(s.settings.Config, missing)
+		config = f.withLines(s.settings.Config, withColours(missing, len(f.classes)))
 	default:
 		return f, nil
 	}

@@ -258,8 +258,14 @@ func (s *sync) ask(ctx context.Context) error {
 	}
 	s.checkPrelabelling()
 
-	hasTask := lists.Set(slices.Collect(maps.Keys(s.index.mainTasks())))
+	main := s.index.mainTasks()
+	hasTask := lists.Set(slices.Collect(maps.Keys(main)))
 	names := lists.Map(open, func(item api.LabelledItem) string { return item.Example })
+	s.report.Skipped = lists.Count(names, func(name string) bool {
+		task := s.tasks[main[name]]
+		return len(task.Annotations) > 0 && len(task.submitted()) == 0
+	})
+
 	unsent := lists.Filter(names, func(name string) bool { return !hasTask[name] })
 	sendErr := labelling.EachSample(ctx, s.Hone, unsent, func(sample labelling.Sample) (err error) {
 		hasTask[sample.String()], err = s.send(ctx, f, &sample)
@@ -268,7 +274,6 @@ func (s *sync) ask(ctx context.Context) error {
 
 	// The server keeps the photographs of tasks beyond their expiry, so that late answers count.
 	waiting := lists.Filter(names, func(name string) bool { return hasTask[name] })
-	s.report.Waiting = len(waiting)
 	unrecorded := lists.Filter(waiting, func(name string) bool { return !s.items[name].HasTask })
 	return errors.Join(sendErr, s.Hone.RecordExport(ctx, s.Space, "a night", unrecorded, true /* asTasks */))
 }

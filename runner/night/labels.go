@@ -35,11 +35,8 @@ func (q *labelQueue) Collect(ctx context.Context) error {
 		return err
 	case !q.hasStudio():
 		return os.RemoveAll(q.studioFile()) // no erasure would reach its names
-	case !q.task.asksForBoxes && !q.task.isSorted:
-		return q.ws.KeyErrorf("nightly: label_studio: the connection has only classes and boxes; " +
-			"remove this key, and use hone label export with --tool polygon or brush")
 	case q.isCheck:
-		return q.checkStudio(ctx)
+		return nil
 	}
 	return q.syncStudio(ctx)
 }

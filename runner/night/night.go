@@ -75,6 +75,9 @@ func Play(ctx context.Context, options Options, show func(*Result) error) error 
 			s.notef("The check does not run on_promotion.")
 			l.Settings.HasOnPromotion = false
 		}
+		if err := s.checkStudio(ctx); err != nil {
+			return err
+		}
 		if advice := s.task.advise(s.ws.Project); advice != "" && l.History.Standing.Production() == nil {
 			s.notef("%s", advice)
 		}
@@ -138,6 +141,10 @@ func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show f
 	}
 
 	s.ws.StopReporting()
+	s.noteExchange()
+	if s.isCheck && night.State == api.NightWaiting {
+		s.notef("The check trains on only %s, so a poor model is no fault.", humanize.Count(night.Model.Samples, "sample"))
+	}
 	result := &Result{Night: *night, IsRepeated: isRepeated, Loop: *summary}
 	result.Files = (&camera{s}).report()
 	result.Notes = append([]string{}, s.notes...)

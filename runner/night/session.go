@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"hone/dataio/labelstudio"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/runner/night/files"
@@ -30,6 +31,8 @@ type session struct {
 	results  files.Results
 	// notes are a part of the command's result.
 	notes []string
+	// exchanged has the totals of the command's syncs with Label Studio.
+	exchanged labelstudio.Report
 }
 
 func (s *session) notef(format string, args ...any) {
@@ -136,6 +139,7 @@ func settingsOf(p *project.Project, t *task) plan.Settings {
 		Encoder:        p.Nightly.Encoder,
 		IsScored:       isScored,
 		HasTeacher:     isScored && t.hasTeacher,
+		LabelStudio:    studioAddress(p),
 		Keep:           p.Nightly.Keep,
 		ClassFactor:    p.ClassFactor(),
 		Space:          spaceDigest(p),

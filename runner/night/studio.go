@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"hone/dataio/labelstudio"
@@ -27,6 +26,15 @@ type studioState struct {
 }
 
 func (s *session) hasStudio() bool { return s.ws.Nightly.LabelStudio != "" }
+
+// studioAddress returns the address of a project's Label Studio without the parameters of a page, or "".
+func studioAddress(p *project.Project) string {
+	address, err := labelstudio.ParseAddress(p.Nightly.LabelStudio)
+	if err != nil { // CheckNightly has validated the key, so it is not set
+		return ""
+	}
+	return address.String()
+}
 
 func (s *session) studioFile() string { return filepath.Join(s.stateDir, "label-studio.json") }
 
@@ -50,8 +58,17 @@ func (s *session) studio() *labelstudio.Connection {
 	}
 }
 
-// checkStudio tries the connection, and changes nothing in Label Studio.
+// checkStudio refuses a task that the connection does not serve. In a check, it also tries the connection, and changes
+// nothing in Label Studio.
 func (s *session) checkStudio(ctx context.Context) error {
+	if s.hasStudio() && !s.task.asksForBoxes && !s.task.isSorted {
+		return s.ws.KeyErrorf("nightly: label_studio: the connection has only classes and boxes; " +
+			"remove this key, and use hone label export with --tool polygon or brush")
+	}
+	if !s.hasStudio() || !s.isCheck {
+		return nil
+	}
+
 	connection := s.studio()
 	result, err := connection.Check(ctx)
 	if err != nil {
@@ -71,10 +88,10 @@ func (s *session) syncStudio(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	s.warnOfStudio(result.Warnings)
-	if result.Recorded+result.Sent+result.Deleted > 0 {
-		s.ws.Notef("Label Studio: recorded %s, sent %s and deleted %d in %s", humanize.Count(result.Recorded, "answer"),
-			humanize.Count(result.Sent, "task"), result.Deleted, connection.Address)
-	}
+	s.exchanged.Recorded += result.Recorded
+	s.exchanged.Sent += result.Sent
+	s.exchanged.Deleted += result.Deleted
+	s.exchanged.Skipped = result.Skipped
 
 	if err != nil {
 		s.ws.WarnOnce("label_studio", fmt.Sprintf("Hone cannot use %s%s: %v. Answers, questions and erasures wait for a later night.",
@@ -82,17 +99,20 @@ func (s *session) syncStudio(ctx context.Context) error {
 		state.FailedSince = cmp.Or(state.FailedSince, s.day, "an audit")
 	} else {
 		state.FailedSince = ""
-		s.noteWaiting(result.Waiting, connection.Address)
 	}
 	return project.WriteState(s.studioFile(), state)
 }
 
-// noteWaiting says where to label, in place of the note of an earlier sync.
-func (s *session) noteWaiting(count int, address labelstudio.Address) {
-	prefix := fmt.Sprintf("To label in Label Studio, open %s", address)
-	s.notes = slices.DeleteFunc(s.notes, func(note string) bool { return strings.HasPrefix(note, prefix) })
-	if count > 0 {
-		s.notef("%s (%s).", prefix, humanize.Count(count, "open task"))
+// noteExchange says what the command's syncs have done.
+func (s *session) noteExchange() {
+	done := s.exchanged
+	if done.Recorded+done.Sent+done.Deleted > 0 {
+		s.notef("Label Studio: collected %s, sent %s and deleted %d.",
+			humanize.Count(done.Recorded, "answer"), humanize.Count(done.Sent, "task"), done.Deleted)
+	}
+	if done.Skipped > 0 {
+		s.notef("Label Studio: people have skipped %s. Each stays open until its request expires.",
+			humanize.Count(done.Skipped, "task"))
 	}
 }
 

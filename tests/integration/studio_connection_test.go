@@ -265,7 +265,7 @@ func TestTheConnectionToLabelStudioC40(t *testing.T) {
 		q.ask(1, 16, api.NewLabelRequest{Predictions: map[string]api.Prediction{"0": {Model: "m", Boxes: boxes}}}, `<"b">`)
 		q.sync("does not fill in production's boxes")
 
-		if got := q.studio.config(); got != fmt.Sprintf(config, `    <Label value="&lt;&#34;b&#34;&gt;"/>`+"\n") {
+		if got := q.studio.config(); got != fmt.Sprintf(config, `    <Label background="#00cc00" value="&lt;&#34;b&#34;&gt;"/>`+"\n") {
 			q.Errorf("the configuration is %s", got)
 		}
 		task := q.studio.tasks()[0]

@@ -148,7 +148,7 @@ func playDetectorNights(t *testing.T, studio *studioProject) studioTask {
 	t.Helper()
 	n := newStudioNights(t, studio, studio.personalToken(), true /* isDetector */)
 	first := n.night(1)
-	requireOutput(t, strings.Join(first.Notes, "\n"), "To label in Label Studio, open "+studio.address)
+	requireOutput(t, fmt.Sprint(first.Loop.Steps, first.Notes), "Label them in Label Studio, at "+studio.address, "sent 15 tasks")
 	n.requireOneTaskEach(0)
 	tasks := studio.tasks()
 	if len(tasks) <= 2*studioPageSize || len(tasks[0].Predictions) != 1 {
@@ -174,6 +174,7 @@ func playDetectorNights(t *testing.T, studio *studioProject) studioTask {
 
 	studio.setFault(nil)
 	third := n.night(3, `has no class "cat"`)
+	requireOutput(t, fmt.Sprint(third.Notes), "collected 3 answers", "skipped 1 task")
 	n.requireOneTaskEach(1)
 	got := lists.Map(tasks[:5], func(task studioTask) string {
 		item := n.item(task)

@@ -264,3 +264,13 @@ func TestADarkSiteIsAProblemUntilANightFindsItSound(t *testing.T) {
 		t.Errorf("the site has recovered, but the problems are %q", keys)
 	}
 }
+
+func TestAKilledNightHasAStepThatContinuesIt(t *testing.T) {
+	entries := []api.LoopEntry{{Night: &api.Night{Day: "2026-01-02", Number: 1, State: api.NightRunning}}}
+
+	steps := Replay(entries).Summary("lab").Steps
+
+	if len(steps) != 1 || steps[0].Command != "hone night --date 2026-01-02" {
+		t.Errorf("the steps are %+v", steps)
+	}
+}

@@ -9,6 +9,8 @@ type Settings struct {
 	Ask int
 	// Encoder is the key encoder.
 	Encoder string
+	// LabelStudio is the address of the project in which people label, or "".
+	LabelStudio string
 	// Keep is the number of nights whose samples are trained on.
 	Keep int
 	// ClassFactor is the factor whose levels are the classes, or "".

@@ -28,6 +28,7 @@ func (a *attempt) importPhotographs(ctx context.Context) error {
 	}
 	a.night.Photographs = a.loop.History.PhotographsOf(a.night, &latest)
 	a.night.Photographs.Budget = a.settings.Ask
+	a.night.Photographs.LabelStudio = a.settings.LabelStudio
 	a.night.Photographs.CanMeasure = a.settings.HasPredict
 	a.night.Photographs.DarkSites = a.world.Camera.DarkSites()
 	return nil

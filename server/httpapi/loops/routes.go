@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -79,9 +80,18 @@ func (c *routes) find(ctx context.Context, name string) (l state.Loop, exists bo
 // summarise describes a loop, with the items of its space that need attention.
 func summarise(name string, entries []api.LoopEntry, attention []api.Attention) api.LoopSummary {
 	summary := promotion.Replay(entries).Summary(name)
+	studio := ""
+	if summary.Last != nil && summary.Last.Photographs != nil {
+		studio = summary.Last.Photographs.LabelStudio
+	}
+
 	for _, item := range attention {
 		if item.Space == name {
 			step := api.LoopStep{Summary: item.Summary, Command: item.Command, Alert: item.Alert, Request: item.Request}
+			if item.Request != "" && studio != "" {
+				step.Summary += " Label them in Label Studio, at " + humanize.Printable(studio)
+				step.Command = ""
+			}
 			summary.Steps = append(summary.Steps, step)
 		}
 	}
