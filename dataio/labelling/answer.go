@@ -21,7 +21,7 @@ type Answer struct {
 	Author string
 	// Position is its line or task, for errors.
 	Position string
-	// GivenAt is when it was last changed, if hasOwnTime is set, and otherwise when its file was.
+	// GivenAt is when it was last changed, if HasOwnTime is set, and otherwise when its file was.
 	GivenAt    time.Time
 	HasOwnTime bool
 	// Restores is set if it was corrected, and its author has given it again since.
