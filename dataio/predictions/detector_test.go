@@ -50,15 +50,17 @@ func TestEveryLayoutOfTheSameBoxesGivesTheSameDetections(t *testing.T) {
 			{"image_id": "a", "category_id": 0, "bbox": [0, 0, 10, 10], "score": 0.4}]`},
 		"YOLOv5's pandas": {"x.csv": ",xmin,ymin,xmax,ymax,confidence,class,name,file\n" +
 			"0,20,10,60,40,0.9,1,cat,images/a.png\n1,0,0,10,10,0.4,0,big dog,images/a.png\n2,,,,,,,,images/b.png\n"},
-		"a German spreadsheet": {"x.csv": "\ufeffImage;Label;Score;Left;Top;Width;Height\na.png;cat;0,9;20;10;40;30\na.png;big dog;0,4;0;0;10;10\n"},
-		"fractions":            {"x.csv": "file,class,conf,x_center,y_center,width,height\na,1,.9,.2,.25,.2,.3\na,0,.4,.025,.05,.05,.1\n"},
-		"Results.to_json":      {"out/a.json": "[{" + cat + "}, {" + dog + "}]", "out/b.json": "[]"},
+		"a German spreadsheet": {"x.csv": "\ufeffImage;Label;Score;Left;Top;Width;Height\n" +
+			"a.png;cat;0,9;20;10;40;30\na.png;big dog;0,4;0;0;10;10\n"},
+		"fractions":       {"x.csv": "file,class,conf,x_center,y_center,width,height\na,1,.9,.2,.25,.2,.3\na,0,.4,.025,.05,.05,.1\n"},
+		"Results.to_json": {"out/a.json": "[{" + cat + "}, {" + dog + "}]", "out/b.json": "[]"},
 		"Results.to_csv": {"out/a.csv": "name,class,confidence,box\ncat,1,0.9,\"{'x1': 20, 'y1': 10, 'x2': 60, 'y2': 40}\"\n" +
 			"big dog,0,0.4,\"{'x1': 0, 'y1': 0, 'x2': 10, 'y2': 10}\"\n"},
 		"a pipeline by file": {"x.json": `{"b.png": [], "a.png": [
 			{"score": 0.9, "label": "cat", "box": {"xmin": 20, "ymin": 10, "xmax": 60, "ymax": 40}},
 			{"score": 0.4, "label": "big dog", "box": {"xmin": 0, "ymin": 0, "xmax": 10, "ymax": 10}}]}`},
-		"a line for each image": {"x.jsonl": `{"file": "b.png", "objects": []}` + "\n" + `{"file": "a.png", "objects": [{` + cat + "}, {" + dog + "}]}"},
+		"a line for each image": {"x.jsonl": `{"file": "b.png", "objects": []}` + "\n" +
+			`{"file": "a.png", "objects": [{` + cat + "}, {" + dog + "}]}"},
 		"torchvision": {"x.jsonl": `{"file": "a.png", "boxes": [[20, 10, 60, 40], [0, 0, 10, 10]], "labels": [1, 0], "scores": [0.9, 0.4]}` +
 			"\n" + `{"file": "b.png", "boxes": [], "labels": [], "scores": []}`},
 	} {

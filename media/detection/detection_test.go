@@ -98,7 +98,8 @@ func TestTheBootstrapRefusesARuinedDetectorAndFewEqualOnes(t *testing.T) {
 
 func TestAClassVanishesWhateverTheScaleOfTheScores(t *testing.T) {
 	marks := func(nut, bolt float64) []Scored {
-		return slices.Repeat([]Scored{{Marks: []Mark{{Class: "nut", Score: nut}, {Class: "bolt", Score: bolt}, {Class: "nut", Score: nut / 2}}}}, 12)
+		image := Scored{Marks: []Mark{{Class: "nut", Score: nut}, {Class: "bolt", Score: bolt}, {Class: "nut", Score: nut / 2}}}
+		return slices.Repeat([]Scored{image}, 12)
 	}
 	old := marks(0.9, 0.8)
 

@@ -166,7 +166,10 @@ func describeCost(n *api.Night) string {
 func (s *Standing) advice() []api.LoopStep {
 	steps := []api.LoopStep{}
 	if n := s.Last(); n != nil && n.State == api.NightRunning {
-		steps = append(steps, api.LoopStep{Summary: "If the night of " + n.Day + " was killed, continue it.", Command: "hone night --date " + n.Day})
+		steps = append(steps, api.LoopStep{
+			Summary: "If the night of " + n.Day + " was killed, continue it.",
+			Command: "hone night --date " + n.Day,
+		})
 	}
 	if s.Hold != nil && !s.IsOnProbation() { // the loop's own rollback has an alert
 		verb := "held"
