@@ -47,7 +47,7 @@ func (e *evaluator) readTable(ctx context.Context, model steps.Model, path strin
 	}
 	if table.Unclear != nil {
 		table.Unclear = e.tableError(path, table.Unclear)
-		return table, nil
+		return table, nil //nolint:nilerr // an unclear table still has its margins
 	}
 	return table, e.keepFindings(model, classes, table.Findings, table.Note)
 }
