@@ -67,7 +67,8 @@ type Label struct {
 	None       bool            `json:"none,omitempty" doc:"The answer is: none of these"`
 	Annotation json.RawMessage `json:"annotation,omitempty" doc:"Boxes or masks, as any JSON of up to 1 MiB"`
 
-	StartedFrom string `json:"started_from,omitempty" maxLength:"256" doc:"The model whose prediction the author has corrected. The answer may flatter that model"`
+	// An answer may be biased towards the model in StartedFrom.
+	StartedFrom string `json:"started_from,omitempty" maxLength:"256" doc:"The model whose prediction the author has corrected"`
 }
 
 // LabelledItem is an example of a request, with its current label if it has one.

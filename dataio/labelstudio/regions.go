@@ -36,7 +36,7 @@ type result struct {
 	}
 }
 
-// UnmarshalJSON accepts any value, so that a malformed result spoils only its own annotation.
+// UnmarshalJSON accepts any value, so that a malformed result invalidates only its own annotation.
 func (r *result) UnmarshalJSON(text []byte) error {
 	type fields result // without this method
 	err := json.Unmarshal(text, (*fields)(r))

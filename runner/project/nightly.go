@@ -21,7 +21,7 @@ type NightlyKey struct {
 	Photographs string `json:"photographs" example:"/srv/camera" doc:"The camera's folder. It may have a folder for each day."`
 	Samples     uint64 `json:"samples" default:"200" doc:"The new samples of each night."`
 	Ask         int    `json:"ask" default:"5" doc:"The labels that a night asks for, on average. 0 asks for none."`
-	LabelStudio string `json:"label_studio" example:"http://localhost:8080/projects/7" doc:"The Label Studio project in which people label. The token is in LABEL_STUDIO_API_KEY."`
+	LabelStudio string `json:"label_studio" example:"http://host/projects/7" doc:"The Label Studio project. Its token is in LABEL_STUDIO_API_KEY."`
 	Encoder     string `json:"encoder" example:"facebook/dinov2-small" doc:"The teacher's image encoder: a Hugging Face name or a folder."`
 	Model       string `json:"model" example:"best.pt" doc:"The file or folder in {results} that production needs."`
 	Keep        int    `json:"keep" default:"90" doc:"The number of nights whose samples are trained on."`
