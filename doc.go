@@ -23,8 +23,6 @@
 //     supplies the credentials.
 //   - goccy/go-yaml gives lines and columns for errors, and for edits that preserve comments.
 //   - goccy/go-json decodes manifests and exports several times faster than encoding/json. Arrow already depends on it.
-//   - go-json-experiment/json has jsontext, the strict scanner of encoding/json/v2, without a GOEXPERIMENT. It
-//     reads posts.
 //   - golang.org/x/text decodes users' files, and andybalholm/crlf unifies their line endings while they are read.
 //   - gonum is pure Go, so package loop needs no cgo. So are the libraries for assets: github/go-spdx,
 //     golang.org/x/image and mewkiz/flac.

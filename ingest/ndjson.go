@@ -8,7 +8,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"hone/loop"
 	"hone/loop/space"

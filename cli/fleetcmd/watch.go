@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
-	"github.com/vbauerster/mpb/v8/cwriter"
+	"golang.org/x/term"
 
 	"hone/api"
 	"hone/cli/campaigncmd"
@@ -234,7 +234,7 @@ func watchScreen(w io.Writer, colour bool) func(*liveView) error {
 		width := 100
 		height := 40
 		if file, ok := w.(*os.File); ok {
-			if x, y, err := cwriter.GetSize(int(file.Fd())); err == nil && x > 0 && y > 0 {
+			if x, y, err := term.GetSize(int(file.Fd())); err == nil && x > 0 && y > 0 {
 				width = x
 				height = y
 			}
