@@ -176,7 +176,7 @@ FROM target
 FULL JOIN observed USING (factor, level)
 FULL JOIN "$schema"._uses uses USING (factor, level)
 WINDOW same_factor AS (PARTITION BY factor)
-ORDER BY min(position) OVER same_factor, position NULLS LAST, things DESC, level
+ORDER BY min(position) OVER (PARTITION BY factor), position NULLS LAST, things DESC, level
 
 -- name: level_counts(factor, level, schema, table, condition)
 -- example: table = samples
