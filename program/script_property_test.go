@@ -38,7 +38,8 @@ var (
 		`os.symlink(os.path.abspath(FILE), "link~"); os.replace("link~", "data/current"); say(read("data/current"))`,
 		`os.link("assets/sky/b.txt", "hard~"); say(read("hard~")); os.remove("hard~")`,
 		`left_open = open(FILE, "a"); left_open.write("open")`,
-		`library.kept = open(sys.argv[1] + "/a.txt", "a"); out.flush(); library.kept.write("kept")`,
+		// Python closes files at exit in no defined order, so only one of the two may have unwritten text then.
+		`library.kept = open(sys.argv[1] + "/a.txt", "a"); out.reconfigure(line_buffering=True); library.kept.write("kept")`,
 		`db = sqlite3.connect("data/rows.db", isolation_level=None); db.execute("pragma journal_mode=wal"); ` +
 			`db.execute("create table if not exists t(n)"); say(db.execute("insert into t values(1)").lastrowid)`,
 	}

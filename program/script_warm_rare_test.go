@@ -114,6 +114,10 @@ parser.add_argument("words", nargs=2)
 seed = int(parser.parse_args().words[1])
 with open("settings.json") as file:
     settings = json.load(file)
+import dataclasses
+@dataclasses.dataclass
+class Options:
+    size: int = 1
 import own, library
 if seed == 0:
     import optional

@@ -138,9 +138,9 @@ func TestWarmCallsKeepBytesVersionEditsAndFiles(t *testing.T) {
 	for method, command := range map[string]string{"": "PYTHONPATH=src python3 draw.py", "copy": "PYTHONPATH=$PYTHONPATH:src python3 -m draw"} {
 		t.Run("isolation "+method, func(t *testing.T) {
 			t.Setenv(isolation.Variable, method)
-			pythonProject(t, "", `import gzip, random, settings
+			pythonProject(t, "", `import bz2, random, settings
 random.seed(sys.argv[2])
-left_open = gzip.GzipFile(sys.argv[1] + "/a.gz", "w", mtime=0)
+left_open = bz2.BZ2File(sys.argv[1] + "/a.bz2", "w")
 left_open.write(repr([random.random(), settings.SIZE, os.environ["PYTHONPATH"], len(sys.path)]).encode())
 open("notes", "w").write("changed")`)
 			putFile(t, "src/settings.py", "SIZE = 1\n")

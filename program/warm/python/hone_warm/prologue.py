@@ -37,8 +37,14 @@ def words(text: str) -> set[str]:
 
 IMPORTERS = words("importlib _frozen_importlib _frozen_importlib_external zipimport")
 # These modules change only their own objects and caches, so only their input and output is checked.
-PURE_MODULES = IMPORTERS | words("abc argparse codecs dataclasses enum functools json pathlib posixpath re typing")
+PURE_MODULES = IMPORTERS | words(
+    "abc argparse codecs dataclasses enum functools json pathlib posixpath re reprlib typing"
+)
 PURE_PYTHON_FUNCTIONS = words("collections.namedtuple logging.getLogger _bootlocale.getpreferredencoding")
+# Python 3.14 moved these functions to _py_warnings.
+WARNING_FILTERS = words(
+    "warnings.filterwarnings warnings.simplefilter _py_warnings.filterwarnings _py_warnings.simplefilter"
+)
 PURE_FUNCTIONS = words(
     "__build_class__ __import__ abs all any callable chr divmod format getattr hasattr isinstance issubclass len max "
     "min open ord repr round sorted sum monotonic perf_counter time S_ISDIR S_ISREG"
@@ -49,6 +55,7 @@ PURE_SYSTEM_CALLS = (
     "cpu_count",
     "fspath",
     "get",
+    "isatty",
     "listdir",
     "lstat",
     "readlink",
@@ -95,7 +102,7 @@ def is_pure_python(frame: FrameType) -> bool:
     name = f"{module_of(frame)}.{frame.f_code.co_name}"
     if name == "os.__setitem__":
         return bool(frame.f_locals["self"].get(frame.f_locals["key"]) == frame.f_locals["value"])
-    if name in ("warnings.filterwarnings", "warnings.simplefilter"):
+    if name in WARNING_FILTERS:
         return bool(frame.f_locals["action"] == "ignore")
     return module_of(frame) in PURE_MODULES or name in PURE_PYTHON_FUNCTIONS
 
@@ -119,6 +126,8 @@ def is_pure_builtin(function: Any, is_in_pure_module: bool) -> bool:
 
 def is_annotation(function: CodeType, offset: int) -> bool:
     """Whether an assignment to an item is that of a line such as `size: int`."""
+    if function.co_name == "__annotate__":  # from Python 3.14 on
+        return True
     operation, argument = function.co_code[offset - 4 : offset - 2]
     return opcode.opname[operation] == "LOAD_NAME" and function.co_names[argument] == "__annotations__"
 
