@@ -20,7 +20,7 @@ LIBRARIES = {
 def remedy(error: ImportError) -> str:
     """Returns installation advice for an import error."""
     if isinstance(error, ModuleNotFoundError):
-        return f"{error}: pip install -r examples/blender/requirements.txt, with Python 3.11"
+        return f"{error}: pip install -r examples/blender/requirements.txt, with Python 3.13"
     missing = [package for library, package in LIBRARIES.items() if library in str(error) or not there(library)]
     return f"{error}: " + (f"apt install {' '.join(missing)}" if missing else "install the package with this library")
 

@@ -100,7 +100,6 @@ def rubber(name: str) -> Any:
 def blank(name: str) -> tuple[Any, Any]:
     """Returns a new material and its surface shader."""
     made = bpy.data.materials.new(name)
-    made.use_nodes = True
     return made, made.node_tree.nodes["Principled BSDF"]
 
 

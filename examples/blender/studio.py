@@ -96,11 +96,11 @@ class Studio:
 
         self.scene.cycles.seed = seed & 0x7FFFFFFF  # Cycles takes a signed 32-bit integer
         bpy.ops.render.render(write_still=True)
-        folder = Path(self._folder.name)  # Blender appends the frame number, 0001, to the names of the passes
+        folder = Path(self._folder.name)
         return Shot(
             (255 * read(folder / "image.png") + 0.5).astype("uint8"),
-            read(folder / "things0001.exr")[:, :, 0].round().astype("uint8"),
-            read(folder / "depth0001.exr")[:, :, 0],
+            read(folder / "things.exr")[:, :, 0].round().astype("uint8"),
+            read(folder / "depth.exr")[:, :, 0],
         )
 
     def _set_render_quality(self, film: Film) -> None:
@@ -129,20 +129,23 @@ class Studio:
         layer = self.scene.view_layers[0]
         layer.use_pass_object_index = layer.use_pass_z = True
 
-        self.scene.use_nodes = True
-        nodes = self.scene.node_tree.nodes
-        links = self.scene.node_tree.links
-        nodes.clear()
+        tree = bpy.data.node_groups.new("passes", "CompositorNodeTree")
+        tree.interface.new_socket("Image", in_out="OUTPUT", socket_type="NodeSocketColor")
+        self.scene.compositor_effects.new("passes").node_group = tree
+        self.scene.render.compositor_device = "CPU"  # on a GPU it would need a graphics context
+        nodes = tree.nodes
+        links = tree.links
         layers = nodes.new("CompositorNodeRLayers")
-        links.new(layers.outputs["Image"], nodes.new("CompositorNodeComposite").inputs["Image"])
+        links.new(layers.outputs["Image"], nodes.new("NodeGroupOutput").inputs["Image"])
 
         file = nodes.new("CompositorNodeOutputFile")
-        file.base_path = self._folder.name
+        file.directory = self._folder.name
+        file.file_name = ""
+        file.format.media_type = "IMAGE"
         file.format.file_format = "OPEN_EXR"
         file.format.color_depth = "32"
-        file.file_slots.clear()
-        for name, output in (("things", "IndexOB"), ("depth", "Depth")):
-            file.file_slots.new(name)
+        for name, output in (("things", "Object Index"), ("depth", "Depth")):
+            file.file_output_items.new("RGBA", name)
             links.new(layers.outputs[output], file.inputs[name])
 
     def _add_surroundings(self) -> None:
@@ -158,7 +161,6 @@ class Studio:
 
         world = bpy.data.worlds.new("hall")
         self.scene.world = world
-        world.use_nodes = True
         background = world.node_tree.nodes["Background"]
         background.inputs["Color"].default_value = (0.62, 0.75, 1, 1)
         self.sky = background.inputs["Strength"]
