@@ -1,7 +1,5 @@
 """Fixtures: the binary, test servers, and the names that docstring examples assume."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import re

@@ -28,14 +28,14 @@ jobs:
           check-latest: true # the newest patch release of it
       - uses: actions/setup-python@v5
         with:
-          # The last is the default, and the oldest that the package promises. The manual's generator needs the other.
-          python-version: |
-            3.12
-            3.10
+          python-version-file: .python-version
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: actions/cache@v4 # the pinned linter and Python tools, installed once
         with:
           path: ~/.cache/hone-ci
-          key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/**', 'go.mod', 'python/requirements-*.txt', 'bench/**/requirements.txt', 'server/web/browser/package-lock.json') }}
+          key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/**', '.python-version', 'go.mod', 'python/requirements-*.txt', 'bench/**/requirements.txt', 'server/web/browser/package-lock.json') }}
       - name: Draw a new seed for the property tests
         if: github.event_name == 'schedule'
         run: echo "RAPID_SEED=$((SRANDOM + 1))" >>"$GITHUB_ENV"

@@ -49,7 +49,7 @@ jobs:
           cache: false # a release uses no output of other runs
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.12"
+          python-version-file: .python-version
       - run: deploy/packages
       - run: deploy/verify "$VERSION"
       - name: Keep one copy of the packages that have no platform

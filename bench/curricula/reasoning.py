@@ -7,8 +7,6 @@ optimisation) samples several answers to a problem, called rollouts, and learns 
 PYTHONPATH=python/src:examples/reasoning python3 bench/curricula/reasoning.py --hone ./hone
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import shlex

@@ -4,8 +4,6 @@ An entry is one problem of reasoning-gym. A task's solver follows the written al
 produce each digit: write(context, right) returns the model's digit, given the step's inputs and the correct digit.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ A step sleeps, as a job does while its GPU works. The server, the worker and the
 It needs Linux.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import shlex

@@ -4,8 +4,6 @@ Each way is an arm. Its gain is the multiple of its samples that uniform samplin
 A point is an input of the simulator, with each factor scaled to the range from 0 to 1.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import tempfile

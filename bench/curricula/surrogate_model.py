@@ -1,7 +1,5 @@
 """The surrogate: a perceptron with two hidden layers, in numpy, because a framework's overhead would dominate."""
 
-from __future__ import annotations
-
 import math
 from itertools import pairwise
 from typing import Any

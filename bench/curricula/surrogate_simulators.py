@@ -1,7 +1,5 @@
 """Three simulators from PyPI. Run as a program, this file is their generator."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass

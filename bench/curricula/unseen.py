@@ -3,8 +3,6 @@
 A point is an input of the simulator, with each factor scaled to the range from 0 to 1.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import tempfile

@@ -1,7 +1,5 @@
 """The simulators of the surrogates, and one of emergency braking. Run as a program, this file is their generator."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -3,8 +3,6 @@
 It sends files to the gate's reader as the server does. See bench/GATES.md.
 """
 
-from __future__ import annotations
-
 import argparse
 import gzip
 import io

@@ -8,8 +8,6 @@ CPU seconds of each reader.
     loader.py generate                        serves the generator of the bucket's samples
 """
 
-from __future__ import annotations
-
 import glob
 import io
 import json

@@ -1,7 +1,5 @@
 """The baseline's choice of labels: strategies of scikit-activeml, with their default settings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

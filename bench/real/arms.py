@@ -3,8 +3,6 @@
 `bench real` starts this script; bench/REAL.md describes the arms.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import logging

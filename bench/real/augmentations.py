@@ -1,7 +1,5 @@
 """The camera's competitors. Each changes rendered RGB images, and moves their boxes if it changes the geometry."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

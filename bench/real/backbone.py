@@ -4,8 +4,6 @@ It is the stem and the first two stages of ResNet-18, with a linear head on the 
 convolution is frozen. Images are RGB, with 32 x 32 pixels.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable
 from typing import Any

@@ -1,7 +1,5 @@
 """The detection task: the generator and the detector of examples/detection, on BCCD."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """The classification tasks: handwriting, printed digits, traffic signs, and bank customers' questions."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

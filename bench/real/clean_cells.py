@@ -3,8 +3,6 @@
 The environment variable DETECTION_LIBRARY names the pickled images that it cuts from.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Measures the time and memory of hone.to_label, hone.usefulness and hone.sample_weights on a million rows."""
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 import time

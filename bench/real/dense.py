@@ -1,7 +1,5 @@
 """Measures with `hone run` what Hone gains on real segmentation and keypoints. See REAL.md."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import shlex

@@ -3,8 +3,6 @@
 The first form renders the rows of Hone's CSV file. The second is the arm `before`, which draws uniformly from RANGES.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import sys

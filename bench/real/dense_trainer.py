@@ -1,7 +1,5 @@
 """dense_trainer.py TASK DATA RESULTS SEED STEPS trains a small U-Net, and saves its predictions for DATA/val."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

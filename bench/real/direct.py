@@ -1,7 +1,5 @@
 """Uniform samples without Hone, from direct calls of a generator."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

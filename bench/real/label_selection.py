@@ -7,8 +7,6 @@ a way to choose among them. Data is a pair of inputs and labels, and a model's o
 class probabilities.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import tempfile

@@ -3,8 +3,6 @@
 A learner takes the generated samples (made) and the labelled real ones (real), each as a pair of inputs and labels.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any

@@ -3,8 +3,6 @@
 See bench/NIGHTLY.md. Each seed's result is stored, so a repeated command resumes.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import shutil

@@ -1,7 +1,5 @@
 """The generator of night.py for a folder of photographs: it draws a picture of the class from the folder NIGHT_POOL."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

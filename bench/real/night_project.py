@@ -1,7 +1,5 @@
 """Plays a world of the benchmark night.py through the command hone night, with a person who sorts the photographs."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

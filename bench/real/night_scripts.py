@@ -1,7 +1,5 @@
 """The baselines of the benchmark night.py: cron scripts that label by the smallest margin, and deploy every model."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

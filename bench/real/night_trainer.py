@@ -6,8 +6,6 @@ python night_trainer.py BACKBONE predict MODEL IMAGES RESULTS
 BACKBONE is ridge, or a file with a frozen network's features of all images. The variable NIGHT_FAULT plants a fault.
 """
 
-from __future__ import annotations
-
 import csv
 import hashlib
 import io

@@ -1,7 +1,5 @@
 """The deployments of the benchmark night.py: each day's photographs, and the test images that measure the models."""
 
-from __future__ import annotations
-
 import io
 from dataclasses import dataclass, field
 from pathlib import Path

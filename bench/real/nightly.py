@@ -1,7 +1,5 @@
 """Measures ways to choose each night's samples while deployment drifts. See bench/NIGHTLY.md."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -1,7 +1,5 @@
 """The generator of the nightly benchmark. It returns only a seed, because all arms share the job's renders."""
 
-from __future__ import annotations
-
 import hone
 
 

@@ -1,7 +1,5 @@
 """The model of the nightly benchmark: a softmax regression on gradient directions and colours."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -3,8 +3,6 @@
 A cell is a sign with a level of each condition. Arrays of levels have a column for each factor.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ An arm is SAMPLES, or SAMPLES:LABELS, or SAMPLES:LABELS:DELAY, where the labels 
 SAMPLES is equal, pinned or follow. LABELS is random, margin or chosen.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import tempfile

@@ -1,7 +1,5 @@
 """Random features of the gradients and colours of small images. A training script imports only numpy for them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

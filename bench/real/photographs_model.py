@@ -1,7 +1,5 @@
 """The model of the benchmark photographs.py: a ridge regression on random features of gradients and colours."""
 
-from __future__ import annotations
-
 import numpy as np
 from photographs_features import PLAIN_FEATURES, RANDOM_FEATURES, Array, expanded, random_projection
 from scipy import linalg, special

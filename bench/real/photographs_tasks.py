@@ -1,7 +1,5 @@
 """The tasks of the benchmark photographs.py: deployments whose images change three times."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

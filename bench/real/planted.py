@@ -3,8 +3,6 @@
 Run with --hone, it prints a Markdown table. Without arguments, it is the generator.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

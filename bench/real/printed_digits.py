@@ -1,7 +1,5 @@
 """The generator of the trdg tasks: one digit from TextRecognitionDataGenerator 1.8.0, scaled to 32 x 32 pixels."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import json

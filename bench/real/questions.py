@@ -3,8 +3,6 @@
 intents.tsv has four model-written phrasings for each intent of Banking77; none equals a question of that data set.
 """
 
-from __future__ import annotations
-
 import random
 import sqlite3
 from collections.abc import Iterable, Mapping, Sequence

@@ -3,8 +3,6 @@
 Run it in an environment with the example's requirements. It prints a row of a Markdown table for each size and block.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import shlex

@@ -3,8 +3,6 @@
 The environment variable SCENE_TASK names the task. The values were fixed before any result was seen.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

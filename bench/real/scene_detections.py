@@ -1,7 +1,5 @@
 """Trains detectors, damages copies of them, and writes the detections of each for `bench detectors`. See NIGHTLY.md."""
 
-from __future__ import annotations
-
 import argparse
 import copy
 import json

@@ -3,8 +3,6 @@
 An image's boxes are rows of left, top, right, bottom and class. The class IGNORED marks an area that does not count.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

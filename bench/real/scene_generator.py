@@ -3,8 +3,6 @@
 The environment variable SCENE_TASK names the task.
 """
 
-from __future__ import annotations
-
 import io
 import os
 from collections.abc import Mapping

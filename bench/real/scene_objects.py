@@ -1,7 +1,5 @@
 """Draws the flat objects of two detection tasks, and their distractors, which have no label."""
 
-from __future__ import annotations
-
 import os
 from functools import cache
 from pathlib import Path

@@ -3,8 +3,6 @@
 The file CACHE keeps the frozen backbone's outputs for one seed, whose arms have many images in common.
 """
 
-from __future__ import annotations
-
 import hashlib
 import sys
 from collections import Counter

@@ -1,7 +1,5 @@
 """Measures with `hone run` what Hone gains over a public generator's defaults, in whole photographs. See REAL.md."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

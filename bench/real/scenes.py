@@ -1,7 +1,5 @@
 """Measures what samples, steering and 20 labels gain for detection in whole photographs. See REAL.md."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import io

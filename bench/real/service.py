@@ -1,7 +1,5 @@
 """A server and a worker on this machine, for as long as a block lasts."""
 
-from __future__ import annotations
-
 import json
 import logging
 import shlex

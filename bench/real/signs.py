@@ -3,8 +3,6 @@
 The environment variable SIGN_TEMPLATES names the folder with 0.png to 42.png.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """The generator of the task sites: one digit in a font of trdg 1.8.0, at 32 x 32 pixels."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from importlib.metadata import distribution

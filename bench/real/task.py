@@ -1,7 +1,5 @@
 """What the arms of the benchmark need of a task."""
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass

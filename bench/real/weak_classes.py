@@ -4,8 +4,6 @@ After each round, a linear model is trained on all samples so far, and its outco
 posted. The last model is measured on other photographs.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import tempfile

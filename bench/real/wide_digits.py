@@ -1,7 +1,5 @@
 """The generator of the handwriting example, with further factors for the framing and the scanner."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The generator of the text task."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from questions import FACTORS, write

@@ -5,8 +5,6 @@ A repeated command resumes.
 python bench/scale/night_age.py --hone /path/to/hone --folder /path/to/folder --at 60 365
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import resource

@@ -13,8 +13,6 @@ image once, with Pillow, which any check would need.
 The last lines compare the last nights, with the stand-ins. Each case needs 4 GB of disk, or 8 GB with 3,000 labels.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import io

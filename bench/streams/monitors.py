@@ -10,7 +10,7 @@ import tempfile
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 from typing import NamedTuple
 
 import pandas as pd
@@ -50,7 +50,7 @@ def server(binary: str) -> Iterator[None]:
 
 def hone_alerts(binary: str, tables: list[pd.DataFrame]) -> list[list[Alert]]:
     """Posts each table as the dated results of one deployed version, of which the last are yesterday's."""
-    yesterday = datetime.now(timezone.utc).date() - timedelta(1)
+    yesterday = datetime.now(UTC).date() - timedelta(1)
 
     def run(*arguments: str, stdin: str = "") -> str:
         return subprocess.run([binary, *arguments], input=stdin, text=True, stdout=subprocess.PIPE, check=True).stdout

@@ -4,8 +4,6 @@ The handwritten digits come with scikit-learn, from Alpaydin and Kaynak, "Optica
 (1998); the fonts come with matplotlib.
 """
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 from typing import Any

@@ -13,8 +13,6 @@ occasional errors, and reviews the labels that Hone flags. The labelled images a
 statistics.
 """
 
-from __future__ import annotations
-
 import random
 import sys
 from collections.abc import Callable, Iterator

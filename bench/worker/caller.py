@@ -4,8 +4,6 @@ The argument is "write" or "judge" under Hone. With "alone COUNT" or "alone COUN
 without Hone, and the client itself retries after a 429.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from typing import Any

@@ -5,8 +5,6 @@ time. PAINTER_CALLS names a file that gets a line per call: its start, its end a
 argument "alone" it runs without Hone, and each input line gives a number of batches to generate.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import time

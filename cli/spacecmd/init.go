@@ -43,7 +43,7 @@ func InitCommand() *cli.Command {
 		Usage:     "create a project for hone run: the starter, an example, or a draft for your own generator",
 		ArgsUsage: "DIR",
 		Description: `The starter has a generator, a training script and simulated photographs to steer by. It runs as is
-with Python 3.10 or newer. Replace its parts with your own, one at a time. Existing files are never
+with Python 3.14 or newer. Replace its parts with your own, one at a time. Existing files are never
 overwritten.
 
 The example python uses the package hone, and includes a copy of it. The other examples need the

@@ -1,7 +1,5 @@
 """A real Kubernetes control plane, and a substitute for its kubelets that runs containers as plain processes."""
 
-from __future__ import annotations
-
 import json
 import re
 import ssl
@@ -9,7 +7,7 @@ import subprocess
 import threading
 import urllib.request
 from base64 import b64decode
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -146,7 +144,7 @@ class Kubelet(threading.Thread):
             ready = {"type": "Ready", "status": str(self.probe(pod))}
             # Patch the status only if no condition has this type and status yet; <= tests for a subset.
             if not any(ready.items() <= condition.items() for condition in pod["status"]["conditions"]):
-                ready["lastTransitionTime"] = datetime.now(timezone.utc).isoformat(timespec="seconds")
+                ready["lastTransitionTime"] = datetime.now(UTC).isoformat(timespec="seconds")
                 status = {"status": {"phase": "Running", "conditions": [ready]}}
                 self.cluster.request(f"{self.path}/pods/{name}/status", status, "PATCH")
 

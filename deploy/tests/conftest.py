@@ -1,7 +1,5 @@
 """Fixtures of the tests that `just orchestrators` runs."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Iterator

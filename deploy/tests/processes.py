@@ -1,7 +1,5 @@
 """Starts programs, and waits for conditions."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

@@ -1,7 +1,5 @@
 """The chart and the plain manifests, in namespaces that enforce the Pod Security Standard "restricted"."""
 
-from __future__ import annotations
-
 import json
 import os
 import ssl

@@ -1,7 +1,5 @@
 """deploy/ray/workers.py on a Ray cluster of one machine, which has room for two workers."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

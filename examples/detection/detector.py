@@ -8,8 +8,6 @@ A cell's training target has six columns: the heat, the label, and the same four
 and noise levels are tuned values.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 from collections.abc import Sequence

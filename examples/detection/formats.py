@@ -1,7 +1,5 @@
 """Parsers of label files: Pascal VOC, COCO and YOLO. They check syntax; reader.py finds and checks the images."""
 
-from __future__ import annotations
-
 import codecs
 import json
 import math
@@ -90,7 +88,7 @@ def coco(path: Path) -> list[Annotation]:
         return [] if "caption" in document["annotations"][0] else _coco(path, document)
     except KeyError as error:
         raise Unreadable(f"the COCO key {error} is missing") from None
-    except (TypeError, AttributeError):
+    except TypeError, AttributeError:
         raise Unreadable("images, annotations and categories must be lists of objects, as in COCO") from None
 
 
@@ -196,7 +194,7 @@ def _number(value: Any, what: str) -> float:
     try:
         if math.isfinite(float(value)):
             return float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         pass
     raise Unreadable(f"{what} is missing" if value is None else f"{what} is {value!r}, not a number")
 

@@ -1,7 +1,5 @@
 """The generator: composes an image from the objects of a few labelled images."""
 
-from __future__ import annotations
-
 import os
 import pickle
 from functools import cache

@@ -1,7 +1,5 @@
 """Loads labelled images at one size, as arrays."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 A box is (left, top, right, bottom).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """Reads a folder of images with VOC, COCO or YOLO labels, in any layout."""
 
-from __future__ import annotations
-
 import os
 import re
 import unicodedata

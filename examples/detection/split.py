@@ -3,8 +3,6 @@
 Given a folder, it also writes the three parts there. The generator computes the same split.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import shutil

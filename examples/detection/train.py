@@ -1,7 +1,5 @@
 """train.py TRAIN TEST OUTPUT SEED trains on one COCO folder, and writes its detections in another as COCO results."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -6,8 +6,6 @@ A checkpoint is a directory, or a model's name on the Hugging Face Hub. A campai
 "checkpoint"; the first is the default.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from typing import Any

@@ -8,8 +8,6 @@ It writes into the directory tiny:
     overfitted/  the same, trained further on a few of the records until it copies them
 """
 
-from __future__ import annotations
-
 import argparse
 import random
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 python3 before.py FOLDER COUNT SEED
 """
 
-from __future__ import annotations
-
 import json
 import random
 import sys

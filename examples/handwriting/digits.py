@@ -3,8 +3,6 @@
 Images follow MNIST's conventions: 28 x 28 pixels, light on dark, fitted into a 20-pixel box and centred by mass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """The generator: renders a digit from a font."""
 
-from __future__ import annotations
-
 import io
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Writes the real digits that only measure as images and a table, for hone import."""
 
-from __future__ import annotations
-
 import csv
 import sys
 from pathlib import Path

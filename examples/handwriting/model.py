@@ -1,7 +1,5 @@
 """The model: a perceptron with one hidden layer, on the pixels of a digit."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Iterable

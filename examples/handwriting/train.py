@@ -1,7 +1,5 @@
 """The training job: trains on each round of a campaign, chooses real digits to label, and scores the samples."""
 
-from __future__ import annotations
-
 import argparse
 import os
 

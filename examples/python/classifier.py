@@ -1,7 +1,5 @@
 """The model: a softmax regression on pixels, in plain Python, trained by stochastic gradient descent."""
 
-from __future__ import annotations
-
 import math
 from operator import mul
 

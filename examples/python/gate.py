@@ -6,8 +6,6 @@ A gate must accept hard but valid samples, because the model needs those most: t
 still has ten times the contrast that this gate requires.
 """
 
-from __future__ import annotations
-
 import hone
 from picture import from_png
 

@@ -6,8 +6,6 @@ All randomness comes from the sample's own seed, and the code uses only sums, pr
 seed gives the same bytes on any machine.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import hone

@@ -1,7 +1,5 @@
 """Greyscale images and a minimal PNG codec, shared by the generator, the gate and the training job."""
 
-from __future__ import annotations
-
 import struct
 import zlib
 

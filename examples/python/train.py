@@ -6,8 +6,6 @@ It tests each new sample before it trains on it, so evaluation needs almost no s
 any row and started again: versions that are sealed are left alone, and each example counts once, as it was logged last.
 """
 
-from __future__ import annotations
-
 import argparse
 import math
 

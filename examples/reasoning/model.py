@@ -1,7 +1,5 @@
 """A stand-in for a language model: it writes a calculation digit by digit, and learns by GRPO (arXiv 2402.03300)."""
 
-from __future__ import annotations
-
 import random
 from bisect import bisect
 from collections.abc import Callable

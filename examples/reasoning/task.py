@@ -1,7 +1,5 @@
 """reasoning-gym's task chain_sum, such as 512 - 377 + 140."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import reasoning_gym

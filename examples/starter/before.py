@@ -1,7 +1,5 @@
 """The data without Hone: noisy parts of random size, position and brightness. The ranges cover the photographs."""
 
-from __future__ import annotations
-
 import argparse
 import random
 from pathlib import Path

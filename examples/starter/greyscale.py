@@ -1,7 +1,5 @@
 """Reads and writes 8-bit greyscale PNG files, so that the starter needs no packages. Use Pillow in your own scripts."""
 
-from __future__ import annotations
-
 import struct
 import zlib
 

@@ -1,7 +1,5 @@
 """Applies a model to a folder of images. It knows nothing of Hone."""
 
-from __future__ import annotations
-
 import argparse
 import csv
 import json

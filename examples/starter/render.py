@@ -1,7 +1,5 @@
 """The generator: draws one machine part. It knows nothing of Hone."""
 
-from __future__ import annotations
-
 import argparse
 import math
 import os

@@ -3,8 +3,6 @@
 With a folder as its argument, it writes only one day's photographs there.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import sys

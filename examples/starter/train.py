@@ -1,7 +1,5 @@
 """The training script: trains a softmax regression on an image folder, and tests it. It knows nothing of Hone."""
 
-from __future__ import annotations
-
 import argparse
 import csv
 import json

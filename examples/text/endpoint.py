@@ -1,7 +1,5 @@
 """Calls an OpenAI-compatible endpoint. The client reads OPENAI_BASE_URL and OPENAI_API_KEY."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Any

@@ -3,8 +3,6 @@
 Usage: fit.py TRAIN.jsonl RESULTS
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import math

@@ -1,7 +1,5 @@
 """Writes support conversations about seed documents, with two calls: one plays the customer, and the other answers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import hone

@@ -1,7 +1,5 @@
 """A gate that has a language model rate each conversation."""
 
-from __future__ import annotations
-
 import json
 
 import hone

@@ -127,7 +127,7 @@ func acquire(ctx context.Context) (*process, error) {
 			}
 		}
 	}
-	return nil, fmt.Errorf("a Python of version 3.10 or newer, and %s did not start: install Python, or name it in HONE_PYTHON",
+	return nil, fmt.Errorf("a Python of version 3.11 or newer, and %s did not start: install Python, or name it in HONE_PYTHON",
 		humanize.List(candidates))
 }
 

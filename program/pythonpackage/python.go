@@ -77,7 +77,7 @@ func findPython(ctx context.Context, feature string) (string, error) {
 	}
 	tried := humanize.List(candidates)
 	return "", &loop.Error{
-		Problem: feature + " needs Python 3.10 or newer with some packages, and tried " + tried,
+		Problem: feature + " needs Python 3.11 or newer with some packages, and tried " + tried,
 		Remedy:  "pip install numpy scipy pillow torch transformers timm",
 	}
 }

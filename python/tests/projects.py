@@ -1,7 +1,5 @@
 """The example projects under hone run, outside the checkout."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """A network that fails in stated ways, in front of a real server."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Generates docs/python-api.md from the signatures and docstrings of the package's exported names."""
 
-from __future__ import annotations
-
 import ast
 import functools
 import inspect

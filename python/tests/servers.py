@@ -1,7 +1,5 @@
 """Real servers and workers, as processes."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

@@ -1,7 +1,5 @@
 """The gate program for alignment, on pixels instead of an encoder."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The Python blocks of docs/analysts.md. TestPages, in tests/integration, runs its commands and queries."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Labels and predictions in rows and tables."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Round.ask and hone label, through a real server."""
 
-from __future__ import annotations
-
 import json
 import logging
 import re

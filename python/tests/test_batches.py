@@ -1,7 +1,5 @@
 """Datasets as sequences, and their batches."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Callable

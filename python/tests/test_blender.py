@@ -1,7 +1,5 @@
 """examples/blender: what it renders fits together, and what it lacks is named."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

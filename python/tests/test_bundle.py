@@ -1,7 +1,5 @@
 """The decoder of samples, which reads what came over a network."""
 
-from __future__ import annotations
-
 import io
 import random
 import tarfile
@@ -77,7 +75,7 @@ def test_any_garbage_is_an_error_of_ours() -> None:
         try:
             for _, members in read_samples(io.BytesIO(bytes(damaged))):
                 sample_digest(members)
-        except (Torn, hone.HoneError):
+        except Torn, hone.HoneError:
             pass
 
 

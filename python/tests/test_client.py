@@ -1,7 +1,5 @@
 """The client: rounds, questions, and what errors say."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import operator
@@ -9,7 +7,7 @@ import pickle
 import random
 import time
 from collections.abc import Callable
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from email.utils import formatdate
 from typing import Any
 
@@ -30,10 +28,10 @@ def test_status_campaign_and_sql(server: Server) -> None:
     )
     assert found == [{"split": "evaluation", "n": 100}, {"split": "train", "n": 1200}]
     assert client.prioritise("made", "high", reason="the demo")["priority"] == "high"
-    assert client.set_deadline("made", datetime(2100, 1, 1, tzinfo=timezone.utc))["deadline"] == "2100-01-01T00:00:00Z"
+    assert client.set_deadline("made", datetime(2100, 1, 1, tzinfo=UTC))["deadline"] == "2100-01-01T00:00:00Z"
     assert "deadline" not in client.set_deadline("made", None)
     with pytest.raises(hone.HoneError, match="has passed"):
-        client.set_deadline("made", datetime(2020, 1, 1, tzinfo=timezone.utc))
+        client.set_deadline("made", datetime(2020, 1, 1, tzinfo=UTC))
     with pytest.raises(hone.HoneError, match="time zone"):
         client.set_deadline("made", datetime(2100, 1, 1))
     with pytest.raises(hone.HoneError, match="nowhere"):

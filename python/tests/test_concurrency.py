@@ -1,7 +1,5 @@
 """Programs that call APIs: concurrency, rate limits and usage."""
 
-from __future__ import annotations
-
 import email.message
 import io
 import json

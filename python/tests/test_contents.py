@@ -1,7 +1,5 @@
 """What generators return becomes files."""
 
-from __future__ import annotations
-
 import io
 import struct
 import zlib

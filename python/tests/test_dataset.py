@@ -1,7 +1,5 @@
 """Reading datasets from a real server, over networks that fail."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """A job and a campaign that wait for each other say so, or recover."""
 
-from __future__ import annotations
-
 import copy
 import itertools
 import pickle

@@ -1,7 +1,5 @@
 """Boxes and keypoints become outcomes and targets; the matching is that of pycocotools."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """examples/detection: its reader and generator, and with torch, its metric and a whole run on a generated folder."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

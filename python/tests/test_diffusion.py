@@ -1,7 +1,5 @@
 """examples/diffusion: its documents and prompts, and with diffusers, a barely trained pipeline as a generator."""
 
-from __future__ import annotations
-
 import runpy
 import subprocess
 import sys

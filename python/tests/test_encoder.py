@@ -1,7 +1,5 @@
 """Encoders of several architectures, tiny and untrained. .ci/clients installs transformers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

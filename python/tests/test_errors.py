@@ -1,7 +1,5 @@
 """Text from the server cannot control the terminal that shows it."""
 
-from __future__ import annotations
-
 import json
 import logging
 

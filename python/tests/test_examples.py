@@ -1,7 +1,5 @@
 """examples/python, as typed: generator, gate and training job close a loop of three rounds."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import signal

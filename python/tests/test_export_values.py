@@ -1,7 +1,5 @@
 """An export means the same after loading: seeded samples go through each format and its usual client."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -1,7 +1,5 @@
 """Exports are opened by the tools that people train with, as they are."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

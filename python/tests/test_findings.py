@@ -1,7 +1,5 @@
 """hone.slices finds failing slices in a table, without a server."""
 
-from __future__ import annotations
-
 import os
 import random
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Importing a day's folder from a job."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A nightly job asks for labels and goes on: request_labels, answers, hone label and the expiry of versions."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """Labels that arrive after a model version was sealed."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Ranks that real launchers start seal their model together. .ci/clients installs the launchers."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """hone make --like --encoder, with a stand-in for the pretrained model."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

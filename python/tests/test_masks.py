@@ -1,7 +1,5 @@
 """Outcomes, overlaps and targets of segmentation masks."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 from typing import Any

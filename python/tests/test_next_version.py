@@ -1,7 +1,5 @@
 """A job downloads only what the next version of a dataset appends, and sees what a new job would see."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import pickle

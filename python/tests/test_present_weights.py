@@ -1,7 +1,5 @@
 """With ``weights: present``, every way to read a version's weights gives those towards its newest round's target."""
 
-from __future__ import annotations
-
 import json
 import pickle
 import subprocess

@@ -1,7 +1,5 @@
 """A job that trains continuously takes problems from a stream, and reports rewards."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import math

@@ -1,7 +1,5 @@
 """Programs, spoken to over pipes as Hone speaks to them."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """A dataset prefetches the batches of a loader that reads it in order."""
 
-from __future__ import annotations
-
 import multiprocessing
 import pickle
 import random

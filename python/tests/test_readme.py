@@ -1,7 +1,5 @@
 """What the README shows is there."""
 
-from __future__ import annotations
-
 import ast
 import re
 

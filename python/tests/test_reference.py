@@ -1,7 +1,5 @@
 """docs/python-api.md matches the package."""
 
-from __future__ import annotations
-
 import reference
 
 

@@ -1,7 +1,5 @@
 """Generators' return values: images, arrays and tensors, singly and in batches."""
 
-from __future__ import annotations
-
 import io
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Posting outcomes: exactly once, and never in the way."""
 
-from __future__ import annotations
-
 import logging
 import math
 import multiprocessing

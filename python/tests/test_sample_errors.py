@@ -1,7 +1,5 @@
 """One sample's exception costs that sample alone, where the worker knows of that."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

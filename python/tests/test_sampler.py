@@ -1,7 +1,5 @@
 """Exact values, and jobs that choose their own scenarios."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Posting sample scores, and the round that follows them, against a real server."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import replace

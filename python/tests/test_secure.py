@@ -1,7 +1,5 @@
 """A token is all that a client of a secure cluster needs (C34)."""
 
-from __future__ import annotations
-
 import base64
 import os
 import pickle

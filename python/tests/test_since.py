@@ -1,7 +1,5 @@
 """A job fetches only the samples that it has not seen, and cannot misalign what it kept."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

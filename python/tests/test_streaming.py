@@ -1,7 +1,5 @@
 """Memory does not grow with a dataset's size, and delivery has no total deadline."""
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import hashlib

@@ -1,7 +1,5 @@
 """Tables are posted as the tools that people have write them."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable
 from typing import Any

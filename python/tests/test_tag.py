@@ -1,7 +1,5 @@
 """Taggers that are learnt from samples, checked by a person, and believed no further than that."""
 
-from __future__ import annotations
-
 import csv
 import http.client
 import io

@@ -1,7 +1,5 @@
 """The generated labels are compared with the real ones."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import re

@@ -1,7 +1,5 @@
 """examples/text against a mock of a chat API, which at first answers only 429."""
 
-from __future__ import annotations
-
 import csv
 import json
 import os

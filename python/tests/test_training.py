@@ -1,7 +1,5 @@
 """Which data a model was trained on: what a run says by itself, and what it is told."""
 
-from __future__ import annotations
-
 import gc
 import logging
 import multiprocessing

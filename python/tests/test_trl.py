@@ -1,7 +1,5 @@
 """The lines for TRL in docs/curricula.md train a tiny model. .ci/clients installs the libraries."""
 
-from __future__ import annotations
-
 import runpy
 import statistics
 import sys

@@ -1,7 +1,5 @@
 """Three nights of a real, tiny detector, with the commands yolo detect train and yolo detect predict."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import os

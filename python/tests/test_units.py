@@ -1,7 +1,5 @@
 """Units are made in batches, and asked for before the last one ends."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from threading import Event
 from typing import Any

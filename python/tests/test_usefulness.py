@@ -1,7 +1,5 @@
 """Scores, weights and their check, on classes whose real examples lie at one end of a known direction."""
 
-from __future__ import annotations
-
 import tracemalloc
 from dataclasses import dataclass, replace
 from pathlib import Path

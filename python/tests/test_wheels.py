@@ -1,7 +1,5 @@
 """What pip installs: the package with the program hone, or the package alone."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """yolo_shapes.py FOLDER COUNT SEED SIDE draws images with two shapes each, which a tiny detector learns in seconds."""
 
-from __future__ import annotations
-
 import random
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Checks an export of run.py's campaign, without a server: check.py DIRECTORY."""
 
-from __future__ import annotations
-
 import io
 import json
 import sys

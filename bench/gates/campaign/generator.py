@@ -1,7 +1,5 @@
 """A generator of labelled images, 3 % of which have a gross fault of one of six kinds. It logs them to argv[1]."""
 
-from __future__ import annotations
-
 import io
 import sys
 from typing import Any

@@ -5,8 +5,6 @@
 It needs hone on the PATH, numpy and Pillow, and takes a few minutes.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import random

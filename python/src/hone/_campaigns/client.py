@@ -243,7 +243,7 @@ class Client(Transport):
         An infeasible deadline raises a :class:`HoneError` that names the earliest feasible one, unless ``force`` is
         set.
 
-        >>> soon = datetime.now(timezone.utc) + timedelta(hours=3)              # doctest: +SKIP
+        >>> soon = datetime.now(UTC) + timedelta(hours=3)                       # doctest: +SKIP
         >>> client.set_deadline("parts-first", soon)["completion"]["deadline"]  # doctest: +SKIP
         'kept'
         """

@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future, wait
 from itertools import chain, cycle, islice, zip_longest
 from threading import Lock, Thread
-from typing import Any
+from typing import Any, Self
 
 from .._data.manifest import Row, Rows
 from .._outcomes.run import TABLE_ROWS_PER_POST, Run
@@ -109,7 +109,7 @@ class Problems:
         self._samples: Iterator[Sample] | None = None
         self._posting: Task | None = None  # the latest task that posts rewards and seals their version
 
-    def __iter__(self) -> Problems:
+    def __iter__(self) -> Self:
         return self
 
     def __next__(self) -> Sample:
@@ -193,7 +193,7 @@ class Problems:
         if self._rewards:
             self._post(seal=False).result()
 
-    def __enter__(self) -> Problems:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:

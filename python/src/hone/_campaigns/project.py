@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 from ..errors import HoneError
 
@@ -48,7 +48,7 @@ class Project:
         flags = ["--external-training", start, f"--seeds={seeds}", f"--listen={listen}", "--output=json"]
         self._arguments = ["run", *flags, os.fspath(folder)]
 
-    def __enter__(self) -> Project:
+    def __enter__(self) -> Self:
         from ..__main__ import program
 
         # The placeholder {results} means that hone run itself is to call a training command, which this block replaces.

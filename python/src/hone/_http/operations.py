@@ -29,8 +29,8 @@ def operate(client: Transport, what: Mapping[str, Any], progress: Progress | Non
     if failure:
         raise problem(failure["status"], "application/problem+json", json.dumps(failure).encode())
 
-    result: dict[str, Any]
-    (result,) = status["result"].values()
+    results: dict[str, dict[str, Any]] = status["result"]
+    (result,) = results.values()
     return result
 
 

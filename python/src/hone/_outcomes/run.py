@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import date
 from functools import partial
 from types import TracebackType
-from typing import Any
+from typing import Any, Self
 from urllib.parse import quote
 
 from .._data.provenance import TrainedOn, lessons, named, record_training_data
@@ -516,7 +516,7 @@ class Run(Posting):
         for line in sealed.get("warning", "").splitlines():
             log.warning("%s: %s", self.model, line)
 
-    def __enter__(self) -> Run:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(

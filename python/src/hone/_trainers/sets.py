@@ -78,7 +78,8 @@ class History:
         fields: dict[str, Any] = json.loads(text)
         for result in fields["results"]:
             result.update(data=Data(*result["data"]), evaluation=Evaluation(**result["evaluation"]))
-        return cls(**fields | {"results": [Result(**result) for result in fields["results"]]})
+        fields["results"] = [Result(**result) for result in fields["results"]]
+        return cls(**fields)
 
     def add(self, new: Result) -> None:
         """Adds a result, in place of any earlier one of its set."""
