@@ -4,7 +4,6 @@ import json
 import os
 import subprocess
 import sys
-from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -12,6 +11,8 @@ import pytest
 from servers import ROOT
 
 EXAMPLE = ROOT / "examples" / "blender"
+# Blender needs an older Python than the tests, so this names one that has the example's requirements.
+BLENDER_PYTHON = os.environ.get("BLENDER_PYTHON")
 
 RENDER = """
 import json, pathlib, sys, tempfile
@@ -44,7 +45,7 @@ def python(program: str, *path: Path) -> subprocess.CompletedProcess[str]:
     """Runs a program beside those of the example."""
     paths = os.pathsep.join(map(str, (*path, EXAMPLE, ROOT / "python" / "src")))
     return subprocess.run(
-        [sys.executable, "-c", program],
+        [BLENDER_PYTHON or sys.executable, "-c", program],
         env={**os.environ, "PYTHONPATH": paths},
         capture_output=True,
         text=True,
@@ -52,7 +53,7 @@ def python(program: str, *path: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.skipif(find_spec("bpy") is None, reason="needs bpy; see examples/blender/requirements.txt")
+@pytest.mark.skipif(not BLENDER_PYTHON, reason="needs a Python with bpy in BLENDER_PYTHON")
 def test_a_picture_comes_with_what_it_shows() -> None:
     said = python(RENDER)
     first, other, again = json.loads(said.stderr.splitlines()[-1])
