@@ -110,7 +110,8 @@ def measure(model: Any, test: Data) -> NDArray[Any]:
     inputs, labels = test
     is_correct = model.predict(inputs) == labels
     recalls = sorted(is_correct[labels == label].mean() for label in np.unique(labels))
-    return 100 * np.array([np.mean(recalls[:WORST_CLASSES]), np.mean(recalls), is_correct.mean()])
+    shares: NDArray[np.float64] = np.array([np.mean(recalls[:WORST_CLASSES]), np.mean(recalls), is_correct.mean()])
+    return 100 * shares
 
 
 def main() -> None:

@@ -181,13 +181,14 @@ def _mask(outline: str, feather: float) -> Image.Image:
 
 def _erase(pixels: Pixels, objects: Boxes) -> Image.Image:
     """The image with each box filled by the colours around it."""
-    known = np.ones(pixels.shape[:2], np.float32)
+    height, width, _ = pixels.shape
+    known = np.ones((height, width), np.float32)
     for left, top, right, bottom in objects["boxes"].astype(int):
         known[max(top - 1, 0) : bottom + 2, max(left - 1, 0) : right + 2] = 0
 
     # A filled pixel is a weighted mean of the known pixels. The weights fall exponentially with the distance, by a
     # factor of e every 8 pixels. They are separable, so `down` and `across` each apply them along one axis.
-    down, across = (np.exp(-np.abs(np.arange(n)[:, None] - np.arange(n)) / 8) for n in known.shape)
+    down, across = (np.exp(-np.abs(np.arange(n)[:, None] - np.arange(n)) / 8) for n in (height, width))
     weights = known + 1e-12  # boxes may cover the whole image
     filled = np.stack(
         [down @ (pixels[..., c] * weights) @ across / (down @ weights @ across) for c in range(3)], axis=2
