@@ -28,6 +28,9 @@ jobs:
           check-latest: true # the newest patch release of it
       - uses: actions/setup-python@v5
         with:
+          python-version: "3.13" # for Label Studio; the next one becomes python3
+      - uses: actions/setup-python@v5
+        with:
           python-version-file: .python-version
       - uses: actions/setup-node@v4
         with:
