@@ -228,6 +228,31 @@ if sys.argv[2] == "2":
 	}
 }
 
+func TestACallWhoseWorkerUsesTheNetworkIsNeverRepeatedC45(t *testing.T) {
+	long.Medium(t)
+	service, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer service.Close()
+	bill := t.TempDir() + "/bill"
+	pythonProject(t, "", "")
+	putFile(t, "draw.py", fmt.Sprintf(`import multiprocessing, socket, sys, library
+def pay():
+    socket.create_connection(("127.0.0.1", %d))
+    print("paid", file=open(%q, "a"), flush=True)
+if __name__ == "__main__":
+    open(sys.argv[1] + "/a.txt", "w").write("text")
+    if sys.argv[2] == "2":
+        with multiprocessing.get_context("forkserver").Pool(1) as pool:
+            pool.apply(pay)`, service.Addr().(*net.TCPAddr).Port, bill))
+
+	_ = makeAfterComparisons(t, openPython(t), true)
+	if got, _ := os.ReadFile(bill); string(got) != "paid\n" {
+		t.Errorf("the bill has %q", got)
+	}
+}
+
 func openPython(t *testing.T) *Generator {
 	t.Helper()
 	g, err := OpenGenerator(t.Context(), Options{Name: "script", Command: warmCommand + " {seed}", Dir: t.TempDir()})

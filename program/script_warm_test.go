@@ -134,6 +134,40 @@ print(random.random(), random.Random().random(), library.generator.random(), set
 	}
 }
 
+// From Python 3.14 on, the workers are children of a fork server, which imports the script again.
+func TestWarmCallsSeedTheWorkersOfAPool(t *testing.T) {
+	long.Medium(t)
+	pythonProject(t, "", "")
+	putFile(t, "draw.py", `import multiprocessing, random, library
+def draw(): return random.random()
+if __name__ == "__main__":
+    `+strings.ReplaceAll(warmScript, "\n", "\n    ")+`with multiprocessing.Pool(1) as pool:
+        print(pool.apply(draw), file=out)`)
+
+	warm := runPython(t.Context(), t, warmCommand, 0, 3)
+	if warm.calls != comparedTwice+" warm" || len(lists.Set(warm.samples)) != 3 {
+		t.Fatalf("samples %q:\n%s", warm.samples, warm.log)
+	}
+	if cold := runPython(t.Context(), t, warmCommand, 2, 1); cold.samples[0] != warm.samples[2] {
+		t.Errorf("cold %q, warm %q", cold.samples[0], warm.samples[2])
+	}
+}
+
+// Python 3.15 loads a lazy import at its first use. Earlier versions ignore __lazy_modules__.
+func TestALazyImportGivesTheSamplesOfAColdCall(t *testing.T) {
+	long.Medium(t)
+	packages := pythonProject(t, "", "")
+	putFile(t, packages+"/late.py", "import os\nSTYLE = os.environ.get('STYLE')\n")
+	putFile(t, "draw.py", "__lazy_modules__ = ['late']\nimport late\n"+warmScript+`os.environ["STYLE"] = sys.argv[2]
+print(late.STYLE, file=out)`)
+
+	warm := runPython(t.Context(), t, warmCommand+" {seed}", 0, 3)
+	cold := runPython(t.Context(), t, warmCommand+" {seed} {warm=false}", 0, 3)
+	if warm.calls != comparedTwice+" warm" || !slices.Equal(warm.samples, cold.samples) {
+		t.Errorf("warm %q, cold %q:\n%s", warm.samples, cold.samples, warm.log)
+	}
+}
+
 func TestWarmCallsKeepBytesVersionEditsAndFiles(t *testing.T) {
 	for method, command := range map[string]string{"": "PYTHONPATH=src python3 draw.py", "copy": "PYTHONPATH=$PYTHONPATH:src python3 -m draw"} {
 		t.Run("isolation "+method, func(t *testing.T) {

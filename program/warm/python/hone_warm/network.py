@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from . import events, process
+from . import events, process, workers
 
 # These clients connect without Python's sockets.
 MODULES = ("grpc", "pycurl", "curl_cffi")
@@ -12,9 +12,10 @@ COMMANDS = ("curl", "wget", "://")
 SIGKILL = 9
 
 
-def watch(report: str, is_repetition: bool) -> None:
-    """A repetition ends before it sends anything. Forked workers inherit the handlers."""
-    script = os.getpid()
+def watch(report: str, is_repetition: bool, script: int = 0) -> None:
+    """A repetition ends before it sends anything. Workers are watched too; there, script is the script's process ID."""
+    script = script or os.getpid()
+    workers.watch[:] = report, is_repetition, script
 
     def on_use() -> None:
         process.note(report, "network")

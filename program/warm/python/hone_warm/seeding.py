@@ -10,6 +10,8 @@ import _random
 import os
 import sys
 
+from . import workers
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
@@ -48,12 +50,18 @@ class Entropy:
     def after_fork(self) -> None:
         self.seed += f" {self.forks}"
 
+    def next_worker_seed(self) -> str:
+        self.before_fork()
+        return f"{self.seed} {self.forks}"
+
     def seed_global(self, module: Any) -> None:
         module.seed(list(self.value("numpy").to_bytes(16, "big")) if is_numpy(module) else self.value("random"))
 
     def attach(self, module: Any) -> None:
-        """Becomes the source of random or numpy.random. It ignores a project's module of the same name."""
-        if is_numpy(module):
+        """Becomes the source of random, numpy.random or the workers' seeds. It ignores a project's own random."""
+        if module.__name__ == workers.MODULE:
+            workers.attach(module, self.next_worker_seed)
+        elif is_numpy(module):
             module.bit_generator.randbits = self.draw
             self.seed_global(module)
         elif hasattr(module, "_inst"):
@@ -68,8 +76,8 @@ class Entropy:
             os.register_at_fork(after_in_child=lambda: self.seed_global(module))  # as random does, and NumPy does not
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
-        """As a finder of sys.meta_path, attaches to the two modules once they are imported."""
-        if name not in MODULES:
+        """As a finder of sys.meta_path, attaches to those modules once they are imported."""
+        if name not in ATTACHED_MODULES:
             return None
         later = [finder for finder in sys.meta_path[sys.meta_path.index(self) + 1 :] if hasattr(finder, "find_spec")]
         spec: Any = next(filter(None, (finder.find_spec(name, path, target) for finder in later)), None)
@@ -131,6 +139,7 @@ class Entropy:
 
 
 MODULES = ("random", "numpy.random")
+ATTACHED_MODULES = (*MODULES, workers.MODULE)
 # On import, this module draws only the examples in its documentation.
 DRAWS_FOR_DOCSTRINGS = "scipy.stats._distribution_infrastructure "
 
@@ -152,14 +161,14 @@ def global_state(module: Any) -> object:
     return list(words), position
 
 
-def imported_modules() -> list[Any]:
-    return [sys.modules[name] for name in MODULES if name in sys.modules]
+def imported_modules(names: tuple[str, ...] = MODULES) -> list[Any]:
+    return [sys.modules[name] for name in names if name in sys.modules]
 
 
 def install(seed: str) -> Entropy:
     entropy = Entropy(seed)
     os.register_at_fork(before=entropy.before_fork, after_in_child=entropy.after_fork)
     sys.meta_path.insert(0, entropy)
-    for module in imported_modules():
+    for module in imported_modules(ATTACHED_MODULES):
         entropy.attach(module)
     return entropy
