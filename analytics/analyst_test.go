@@ -70,6 +70,7 @@ func TestLockDown(t *testing.T) {
 		"CREATE TEMP TABLE x(i INT)", "DROP TABLE shapes.samples", "ALTER TABLE shapes.samples RENAME TO x", "TRUNCATE shapes.samples", "CREATE MACRO f() AS 1",
 		"WITH x AS (SELECT 1) INSERT INTO shapes.samples(digest) SELECT 'x'", "EXPLAIN ANALYZE DELETE FROM shapes.samples",
 		"EXPLAIN ANALYZE COPY (SELECT 1) TO '" + out + "'", "EXPLAIN ANALYZE /* x */ COPY (SELECT 1) TO '" + v.copiesFor(nil).followers[0].path + "' (FORMAT csv, USE_TMP_FILE false)",
+		"EXPLAIN ANALYZE WITH x AS (DELETE FROM shapes.samples RETURNING 1) FROM x",
 		"EXPLAIN COPY (SELECT 1) TO '" + out + "'", "EXPLAIN (ANALYZE) COPY (SELECT 1) TO '" + out + "'", "EXPLAIN ANALYZE EXPLAIN ANALYZE COPY (SELECT 1) TO '" + out + "'", "EXPLAIN", "EXPLAIN ANALYZE",
 		// Leaving the instance.
 		"ATTACH '" + filepath.Join(dir, "_view.duckdb") + "' AS v", "ATTACH ':memory:' AS m", "DETACH shapes", "USE shapes", "INSTALL httpfs", "LOAD httpfs", "LOAD '" + out + "'",
@@ -106,6 +107,20 @@ func TestLockDown(t *testing.T) {
 	// And after all that it still answers.
 	if a, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples;", 0, 0); err != nil || fmt.Sprint(a.Rows) != "[[1]]" {
 		t.Errorf("%v: %v", a.Rows, err)
+	}
+}
+
+// DuckDB would let such a query write to the temporary directory of a read-only database.
+func TestCopyIsRefusedInWith(t *testing.T) {
+	t.Parallel()
+	for query, isRefused := range map[string]bool{
+		"EXPLAIN ANALYZE WITH x AS (COPY (SELECT 1) TO 'x.csv') FROM x":                   true,
+		"EXPLAIN ANALYZE WITH x AS MATERIALIZED ( /* */ (copy spaces TO 'x.csv')) FROM x": true,
+		"WITH x AS (SELECT 1 AS copy) SELECT max(copy), 'AS (COPY' FROM x":                false,
+	} {
+		if _, err := parseStatement(query); (err != nil) != isRefused {
+			t.Errorf("%s: %v", query, err)
+		}
 	}
 }
 

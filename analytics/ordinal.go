@@ -51,7 +51,7 @@ func tokenize(query string) (tokens sqlTokens) {
 
 // continuesToken reports whether two adjacent tokens, given by their first bytes, are pieces of one.
 func continuesToken(previous, next byte) bool {
-	isDoubledQuote := previous == next && (next == '\'' || next == '"')
+	isDoubledQuote := previous == next && (next == '\'' || duck.IsNameQuote(next))
 	return isDoubledQuote || (isOperatorChar(previous) && isOperatorChar(next))
 }
 
@@ -68,7 +68,7 @@ func (t sqlTokens) at(i int) string {
 // isName reports whether token i is a quoted or bare identifier. Reserved words, such as WHERE, are not.
 func (t sqlTokens) isName(i int) bool {
 	text := t.at(i)
-	return text != "" && (text[0] == '"' || duck.IsBareName(text))
+	return text != "" && (duck.IsNameQuote(text[0]) || duck.IsBareName(text))
 }
 
 // extendsOperand reports whether token i is an operator that makes the adjacent token part of a larger expression.

@@ -321,7 +321,7 @@ func (p *productPackage) prepare(t *testing.T, conn *sql.Conn, name string) erro
 
 	// Package analytics and packages with tables of their own have a connection. All others send their SQL as analysts do.
 	isSandboxed := p.dir != "analytics" && len(r.setup) == 0
-	if function := forbiddenCall(text); isSandboxed && function != "" {
+	if function := tokenize(text).forbiddenCall(); isSandboxed && function != "" {
 		return fmt.Errorf("analysts may not call %s", function)
 	}
 

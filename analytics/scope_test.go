@@ -72,7 +72,9 @@ func TestStorageIsUnreadableC35(t *testing.T) {
 	const own = "list_filter(current_setting('allowed_paths'), lambda p: p LIKE '%.duckdb')"
 	for _, query := range []string{"FROM read_blob(" + own + ")", "FROM read_csv(" + own + ", ignore_errors = true, encoding = 'latin-1', auto_detect = false, strict_mode = false, columns = {a: 'VARCHAR'})",
 		"FROM pragma_storage_info('spaces')", `FROM system.main."PRAGMA_storage_info" /* */ ('spaces')`, "SELECT stats(name) FROM spaces", "SELECT name.stats\u2003 \u2003() FROM spaces",
-		"FROM query('FROM pragma_' || 'storage_info(''spaces'')')", "FROM enable_logging()"} {
+		"FROM query('FROM pragma_' || 'storage_info(''spaces'')')", "FROM enable_logging()", "FROM add_grammar_extension('x')",
+		"FROM register_external_resource_type(name = 'x')", "SELECT `stats`(name) FROM spaces", "SELECT 1 AS `'`, stats(name) FROM spaces --'",
+		"SELECT \u2003e'\\'', stats(name) FROM spaces --'", "SELECT \u3000$a$'$a$, stats(name) FROM spaces --'"} {
 		if problem := refused(t, v, query).Problem; !strings.Contains(problem, "not allowed here") && !strings.Contains(problem, "hone.duckdb/**") { // the file is gone, so DuckDB tries a folder
 			t.Errorf("%s: %s", query, problem)
 		}

@@ -37,26 +37,51 @@ var (
 )
 
 // forbidden matches the functions that bypass the lockdown: they read the statistics of a table's storage or its file,
-// which include deleted rows (C35); change settings; or run SQL that this check cannot see.
-var forbidden = regexp.MustCompile(
-	`(?i)(?:^|\W)(stats|pragma_storage_info|duckdb_table_sample|read_blob|read_text|(?:en|dis)able_(?:logging|profiling|peg_parser)|query|json_execute_serialized_sql)\W*$`)
+// which include deleted rows (C35); change settings or other state of the instance; or run SQL that this check cannot see.
+var forbidden = regexp.MustCompile(`^(stats|pragma_storage_info|duckdb_table_sample|read_blob|read_text|` +
+	`(en|dis)able_(logging|profiling)|(add|remove)_grammar_extension|duckdb_external_resources|` +
+	`(create|destroy|register|deregister)_external_resource(_type)?|query|json_execute_serialized_sql)$`)
 
-// forbiddenCall returns the name of the first forbidden function that text calls, or "".
-func forbiddenCall(text string) string {
-	var name string // the last token with an ASCII character: DuckDB skips Unicode spaces too
-	for i := 0; i < len(text); {
-		n, blank := duck.Token(text[i:])
-		switch token := text[i : i+n]; {
-		case blank: // white space and comments may separate a name from its parenthesis
-		case token == "(" && !strings.HasSuffix(name, "'") && forbidden.MatchString(name):
-			// A parenthesis after a forbidden name is a call, unless that name is inside a string literal.
-			return forbidden.FindStringSubmatch(name)[1]
-		case strings.ContainsFunc(token, func(r rune) bool { return r < utf8.RuneSelf }):
-			name = token
+// forbiddenCall returns the name of the first forbidden function that the tokens call, or "".
+func (t sqlTokens) forbiddenCall() string {
+	for i := range t {
+		name := strings.Trim(t.at(i), "\"`")
+		if t.at(i+1) == "(" && forbidden.MatchString(name) {
+			return name
 		}
-		i += n
 	}
 	return ""
+}
+
+// hasCopyInWith reports whether a common table expression is a COPY statement. A read-only database rejects the other
+// statements that may stand there, but lets COPY write to its temporary directory.
+func (t sqlTokens) hasCopyInWith() bool {
+	for i := range t {
+		before := i - 1
+		for t.at(before) == "(" {
+			before--
+		}
+		if t.at(i) == "copy" && before < i-1 && (t.at(before) == "as" || t.at(before) == "materialized") {
+			return true
+		}
+	}
+	return false
+}
+
+// withASCIISpaces replaces each Unicode space between the tokens of text. DuckDB does so too, but in a separate pass
+// with simpler rules for quotes, so it could otherwise see other tokens than the checks do.
+func withASCIISpaces(text string) string {
+	var result strings.Builder
+	for text != "" {
+		n, blank := duck.Token(text)
+		if blank && text[0] >= utf8.RuneSelf {
+			result.WriteByte(' ')
+		} else {
+			result.WriteString(text[:n])
+		}
+		text = text[n:]
+	}
+	return result.String()
 }
 
 // parseStatement returns an error unless text is a single query.
@@ -67,6 +92,7 @@ func parseStatement(text string) (statement, error) {
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return invalid("", "it is not valid UTF-8 text")
 	}
+	text = withASCIISpaces(text)
 
 	// Scan the tokens for the first word, the word after EXPLAIN and its option, and the position of the first
 	// semicolon (end), which only more semicolons may follow. A blank token is white space or a comment.
@@ -107,7 +133,12 @@ func parseStatement(text string) (statement, error) {
 		return invalid("follow it by SELECT, WITH, FROM, VALUES, TABLE or PIVOT",
 			"only queries are explained here, not %.40q", strings.ToUpper(s.explained))
 	}
-	if name := forbiddenCall(s.text); name != "" {
+
+	tokens := tokenize(s.text)
+	if tokens.hasCopyInWith() {
+		return invalid("", "only queries are answered here, not %q", "COPY")
+	}
+	if name := tokens.forbiddenCall(); name != "" {
 		return invalid("if it is your own alias, rename it", "the function %s is not allowed here", name)
 	}
 	return s, nil

@@ -3,6 +3,7 @@ package duck
 import (
 	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 // sqlKeyword matches the reserved words of DuckDB that are plausible names of columns.
@@ -34,8 +35,8 @@ func Token(s string) (n int, blank bool) {
 	switch c := s[0]; {
 	case strings.ContainsRune(" \t\r\n\f\v", rune(c)):
 		return 1, true
-	case strings.HasPrefix(s, "\u00a0"):
-		return len("\u00a0"), true
+	case unicodeSpaceLen(s) > 0:
+		return unicodeSpaceLen(s), true
 	case strings.HasPrefix(s, "--"):
 		if i := strings.IndexAny(s, "\r\n"); i >= 0 {
 			return i, true
@@ -43,7 +44,7 @@ func Token(s string) (n int, blank bool) {
 		return len(s), true
 	case strings.HasPrefix(s, "/*"):
 		return blockCommentLen(s), true
-	case c == '\'', c == '"':
+	case c == '\'', IsNameQuote(c):
 		return endOf(1, string(c)), false
 	case (c == 'e' || c == 'E') && strings.HasPrefix(s[1:], "'"):
 		return escapeStringLen(s), false
@@ -53,13 +54,26 @@ func Token(s string) (n int, blank bool) {
 		}
 		return 1, false
 	case isWord(c):
-		for n < len(s) && (isWord(s[n]) || s[n] == '$') {
+		for n < len(s) && (isWord(s[n]) || s[n] == '$') && unicodeSpaceLen(s[n:]) == 0 {
 			n++
 		}
 		return n, false
 	default:
 		return 1, false
 	}
+}
+
+// IsNameQuote reports whether c opens a quoted identifier.
+func IsNameQuote(c byte) bool { return c == '"' || c == '`' }
+
+// unicodeSpaceLen returns the length of the first character of s if it is one of the non-ASCII spaces that DuckDB
+// skips, and 0 otherwise.
+func unicodeSpaceLen(s string) int {
+	r, n := utf8.DecodeRuneInString(s)
+	if (r >= '\u2000' && r <= '\u200b') || strings.ContainsRune("\u00a0\u202f\u205f\u2060\u3000\ufeff", r) {
+		return n
+	}
+	return 0
 }
 
 // isWord reports whether a byte can be part of a bare word. Every byte of a non-ASCII character can.
