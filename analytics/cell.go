@@ -139,6 +139,8 @@ func columnAccessor(column arrow.Array) func(row int) any {
 // the form that a JSON result shows. A type without a case yields Arrow's text for the value.
 func nonNullAccessor(column arrow.Array) func(row int) any {
 	switch c := column.(type) {
+	case *array.Null: // the type of a bare NULL, for which IsNull is false
+		return func(int) any { return nil }
 	case *array.Boolean, *array.Int8, *array.Int16, *array.Int32, *array.Int64,
 		*array.Uint8, *array.Uint16, *array.Uint32, *array.Uint64:
 		return column.GetOneForMarshal

@@ -377,6 +377,7 @@ func sandboxSettings(limits QueryLimits) url.Values {
 		"memory_limit":                 {kibibytes(limits.Memory)},
 		"max_temp_directory_size":      {kibibytes(limits.Disk)},
 		"threads":                      {"1"},
+		"async_threads":                {"0"}, // each would take 72 MiB of the process's limited address space
 		"autoinstall_known_extensions": {"false"},
 		"autoload_known_extensions":    {"false"},
 	}

@@ -27,9 +27,9 @@ func TestGaps(t *testing.T) {
 			t.Errorf("%s\n%q, want\n%q", query, got, want)
 		}
 	}
-	ask(`SELECT slice, fixed['light'], round(deployment, 3), made, evaluated, round(failing, 3), samples, examples, failures FROM parts.gaps WHERE campaign = 'parts-first' ORDER BY failing DESC, slice LIMIT 4`,
+	ask(`SELECT slice, fixed['light'], round(deployment, 3), made, evaluated, round(failing, 4), samples, examples, failures FROM parts.gaps WHERE campaign = 'parts-first' ORDER BY failing DESC, slice LIMIT 4`,
 		"light=low ∧ background=metal|low|0.111|0.1111111111111111|0.25|0.35|1|40|14", "light=low|low|0.333|0.3333333333333333|0.5|0.25|3|80|20",
-		"background=metal|<nil>|0.556|0.5555555555555556|0.5|0.213|5|80|17", "light=low ∧ background=plain|low|0.222|0.2222222222222222|0.25|0.15|2|40|6")
+		"background=metal|<nil>|0.556|0.5555555555555556|0.5|0.2125|5|80|17", "light=low ∧ background=plain|low|0.222|0.2222222222222222|0.25|0.15|2|40|6")
 	w.mu.Lock()
 	space := *w.changes[0].Space
 	w.mu.Unlock()

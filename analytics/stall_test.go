@@ -93,7 +93,8 @@ func TestQueriesLeaveDiskSpace(t *testing.T) {
 		t.Errorf("on a full disk: %v, and the view reports %q", err, v.Failure())
 	}
 
-	const spills = "WITH t AS MATERIALIZED (SELECT hash(i) AS h FROM range(8000000) r(i)) SELECT bit_xor(h) FROM t" // 61 MiB
+	// The table has 61 MiB, and is read twice.
+	const spills = "WITH t AS MATERIALIZED (SELECT hash(i) AS h FROM range(8000000) r(i)) SELECT bit_xor(h) FROM t WHERE h < (SELECT max(h) FROM t)"
 	free.Store(64 << 20)
 	if got := refused(t, v, spills); !strings.Contains(got.Problem, "8 MiB of disk") || v.Failure() != "" {
 		t.Errorf("with little space: %v, and the view reports %q", got, v.Failure())

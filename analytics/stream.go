@@ -359,7 +359,7 @@ func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error
 				}
 
 				switch {
-				case column.IsNull(row):
+				case column.IsNull(row), column.DataType().ID() == arrow.NULL:
 					fields[i] = ""
 				case text[0] != '"':
 					fields[i] = string(text)

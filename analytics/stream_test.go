@@ -35,6 +35,18 @@ func TestCSVHeadersAreNoFormulas(t *testing.T) {
 	}
 }
 
+func TestABareNullIsAnEmptyCSVField(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	v := w.run(t.TempDir()).latest(w)
+
+	var out bytes.Buffer
+	err := v.Stream(t.Context(), "SELECT NULL AS a, [NULL] AS b", 0, api.CSV, &out)
+	if want := "a,b\n,[null]\n"; err != nil || out.String() != want {
+		t.Errorf("%q, %v; want %q", &out, err, want)
+	}
+}
+
 // A stream has all rows, of which an answer has but so many, in an order that the query gives them.
 func TestStreamsHaveAllRows(t *testing.T) {
 	long.Medium(t)
@@ -91,7 +103,7 @@ func TestStreamOfParquet(t *testing.T) {
 	}
 
 	err = v.Stream(t.Context(), `SELECT i, ['x', NULL] AS list, {'a': i} AS struct, MAP {'k': i} AS map, (i % 2 = 0)::VARCHAR::ENUM('true', 'false') AS even,
-		INTERVAL 3 DAY AS long, union_value(n := i) AS either, now() AS seen, sum(i) OVER () AS s FROM range(200000) r(i)`, 0, api.Parquet, f)
+		INTERVAL 3 DAY AS long, union_value(n := i) AS either, now() AS seen, NULL AS nothing, sum(i) OVER () AS s FROM range(200000) r(i)`, 0, api.Parquet, f)
 	if err := errors.Join(err, f.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +115,7 @@ func TestStreamOfParquet(t *testing.T) {
 	defer db.Close()
 
 	var got string
-	err = db.QueryRowContext(t.Context(), `SELECT concat_ws(' ', count(*), sum(i), max(list), max(struct.a), max(map['k']), count(*) FILTER (WHERE even = 'true'),
+	err = db.QueryRowContext(t.Context(), `SELECT concat_ws(' ', count(*), sum(i), max(list)::VARCHAR, max(struct.a), max(map['k']), count(*) FILTER (WHERE even = 'true'),
 		max(long), max(either), max(s), typeof(any_value(seen))) FROM '`+path+`'`).Scan(&got)
 	if want := "200000 19999900000 [x, NULL] 199999 199999 100000 3 days 99999 19999900000 TIMESTAMP WITH TIME ZONE"; err != nil || got != want {
 		t.Errorf("%v\ngot  %s\nwant %s", err, got, want)

@@ -161,7 +161,7 @@ func (f *queryFiles) createUnion(ctx context.Context, comments bool) ([]byte, er
 	// Under its final name, hone.duckdb, the database would be confused with the schema of a space called hone.
 	path := filepath.Join(f.unionDir, "_union.duckdb")
 	db, err := duck.Open(path,
-		"threads=1&storage_compatibility_version=latest&"+smallBlocks, attachSQL(f.request.Attach)...)
+		"threads=1&async_threads=0&storage_compatibility_version=latest&"+smallBlocks, attachSQL(f.request.Attach)...)
 	if err != nil {
 		return nil, err
 	}

@@ -202,6 +202,7 @@ func (v *View) newFollower(name string, memory int64, maxThreads int) *follower 
 		settings: url.Values{
 			"memory_limit":                 {kibibytes(max(memory, minFollowerMemory))},
 			"threads":                      {"1"},
+			"async_threads":                {"0"}, // the files are local
 			"max_vacuum_tasks":             {strconv.Itoa(maxVacuumTasks)},
 			"preserve_insertion_order":     {"false"},
 			"autoinstall_known_extensions": {"false"},
