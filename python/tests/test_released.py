@@ -89,6 +89,8 @@ def test_names_and_arguments_are_kept(released: Path) -> None:
 
 def is_documented(change: griffe.Breakage, package: griffe.Module) -> bool:
     """Whether a change is to a name that ``hone`` itself exports, or to a member of such a class."""
+    if isinstance(change, griffe.ClassRemovedBaseBreakage) and str(change.old_value[0]).startswith("_"):
+        return False  # the base is private, and its members are compared as those of the class
     return any(part in package.exports for part in change.obj.path.split(".")[-2:] if part != "hone")
 
 
