@@ -7,7 +7,7 @@ import (
 	"os"
 	"os/signal"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/bench/accept"
 	"hone/bench/analytics"
@@ -29,20 +29,20 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 
-	app := &cli.App{
+	app := &cli.Command{
 		Name:  "bench",
 		Usage: "run Hone's benchmarks",
 		Flags: []cli.Flag{&cli.BoolFlag{
 			Name:        "quick",
-			EnvVars:     []string{"BENCH_QUICK"},
+			Sources:     cli.EnvVars("BENCH_QUICK"),
 			Destination: &measure.Quick,
 			Usage:       "shrink the sizes and warm-ups that have no flag, to check that a benchmark runs; its figures mean nothing",
 		}},
-		Before: func(*cli.Context) error {
+		Before: func(ctx context.Context, _ *cli.Command) (context.Context, error) {
 			if measure.Quick {
 				fmt.Fprintln(os.Stderr, "bench: --quick is set, so the figures are not measurements")
 			}
-			return nil
+			return ctx, nil
 		},
 		Commands: []*cli.Command{
 			decision.Command(), accept.Command(), scheduling.Command(), dispatch.Command(), worker.Command(),
@@ -51,7 +51,7 @@ func main() {
 		},
 	}
 
-	if err := app.RunContext(ctx, os.Args); err != nil {
+	if err := app.Run(ctx, os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}

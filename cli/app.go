@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/accesscmd"
@@ -18,7 +18,6 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/datacmd"
 	"hone/cli/demo"
-	"hone/cli/flags"
 	"hone/cli/fleetcmd"
 	"hone/cli/labelcmd"
 	"hone/cli/reviewcmd"
@@ -123,7 +122,7 @@ func groupedHelpTemplate(groups []CommandGroup, notes ...string) string {
 	}
 
 	commands := strings.Join(append(sections, notes...), "\n")
-	return strings.Replace(cli.AppHelpTemplate, `{{template "visibleCommandCategoryTemplate" .}}`, commands, 1)
+	return strings.Replace(cli.RootCommandHelpTemplate, `{{template "visibleCommandCategoryTemplate" .}}`, commands, 1)
 }
 
 // Run executes a command line and returns the exit code.
@@ -131,15 +130,15 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	app := NewApp(stdin, stdout, stderr)
 	args, err := reorderArgs(app, args)
 	if err == nil {
-		err = app.RunContext(ctx, args)
+		err = app.Run(ctx, args)
 	}
 	return cmdutil.ExitCode(ctx, err, app.ErrWriter)
 }
 
 // NewApp returns the root command with all subcommands.
-func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
+func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.Command {
 	groups := CommandGroups()
-	app := &cli.App{
+	app := &cli.Command{
 		Name:  "hone",
 		Usage: "generate the synthetic data that a model needs next, and keep the better model in production",
 		Description: "Create a project with `hone init DIR`, and get a verdict with `hone run DIR`.\n" +
@@ -150,28 +149,22 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			"Results go to stdout, in the format set by --output; progress and notes go to stderr.\n" +
 			"Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict,\n" +
 			"6 server unavailable, 7 a compared model is worse, 130 interrupted.",
-		CustomAppHelpTemplate: groupedHelpTemplate(groups[:newcomerGroups],
+		CustomRootCommandHelpTemplate: groupedHelpTemplate(groups[:newcomerGroups],
 			"\n  To list all commands, run: hone help all"),
-		Flags: append(CommonFlags(), &cli.BoolFlag{
-			Name:               "version",
-			Usage:              "print the version, like hone version",
-			DisableDefaultText: true,
-		}),
+		Flags: append(CommonFlags(),
+			&cli.BoolFlag{Name: "version", Usage: "print the version, like hone version", Local: true}),
 		Reader:          stdin,
 		Writer:          stdout,
 		ErrWriter:       stderr,
-		HideVersion:     true,
 		HideHelpCommand: true,
-		// Flag values such as commands and conditions may contain commas.
-		DisableSliceFlagSeparator: true,
 		// ExitCode handles errors, so the library must not exit.
-		ExitErrHandler: func(*cli.Context, error) {},
+		ExitErrHandler: func(context.Context, *cli.Command, error) {},
 		OnUsageError:   cmdutil.OnUsageError,
-		Action: func(c *cli.Context) error {
-			if c.Bool("version") {
-				return FindCommand(c.App.Commands, "version").Action(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if cmd.Bool("version") {
+				return cmd.Command("version").Action(ctx, cmd)
 			}
-			return cli.ShowAppHelp(c)
+			return cli.ShowRootCommandHelp(cmd)
 		},
 	}
 
@@ -214,38 +207,36 @@ var readingCommands = []string{
 	"label list", "label export", "label import", "alert acknowledge", "alert silence", "alert reopen",
 }
 
-// prepare adds the common flags and error handling to c and its subcommands. path has the names of c's
+// prepare adds the common flags and the choice of a server to cmd and its subcommands. path has the names of cmd's
 // ancestors, such as "space" for hone space init.
-func prepare(c *cli.Command, path string) {
-	path = strings.TrimSpace(path + " " + c.Name)
-	c.OnUsageError = cmdutil.OnUsageError
-	c.HideHelpCommand = true
-	for _, sub := range c.Subcommands {
+func prepare(cmd *cli.Command, path string) {
+	path = strings.TrimSpace(path + " " + cmd.Name)
+	for _, sub := range cmd.Commands {
 		prepare(sub, path)
 	}
-
-	if len(c.Subcommands) > 0 {
-		c.Action = cli.ShowSubcommandHelp
+	if len(cmd.Commands) > 0 {
 		return
 	}
-	addCommonFlags(c, path)
+
+	cmd.DisableSliceFlagSeparator = true // values such as commands and conditions may contain commas
+	addCommonFlags(cmd, path)
 	if slices.Contains(readingCommands, path) {
-		c.Action = runcmd.Reading(c.Action, path == "open")
+		cmd.Action = runcmd.Reading(cmd.Action, path == "open")
 	} else if !slices.Contains(slices.Concat(offlineCommands, projectCommands, independentCommands), path) {
-		c.Action = runcmd.Changing(c.Action)
+		cmd.Action = runcmd.Changing(cmd.Action)
 	}
-	c.Action = withOutputCheck(c.Action, path)
+	cmd.Action = withOutputCheck(cmd.Action, path)
 }
 
 // addCommonFlags gives the command at path the common flags that it does not declare itself. A command that runs its
 // own server gets only --output. Flags that mean nothing to a command are accepted, but hidden from its help.
-func addCommonFlags(c *cli.Command, path string) {
-	isServer := c.Name == "serve" || c.Name == "demo" || slices.Contains(projectCommands, path)
+func addCommonFlags(cmd *cli.Command, path string) {
+	isServer := cmd.Name == "serve" || cmd.Name == "demo" || slices.Contains(projectCommands, path)
 	isWorker := path == "work" || path == "gate work" || path == "worker run"
 	isOffline := slices.Contains(offlineCommands, path)
 	for _, f := range CommonFlags() {
 		name := f.Names()[0]
-		_, declared := LookupFlag(c.Flags, name)
+		_, declared := LookupFlag(cmd.Flags, name)
 		if declared || (isServer && name != "output") {
 			continue
 		}
@@ -256,23 +247,17 @@ func addCommonFlags(c *cli.Command, path string) {
 		case *cli.BoolFlag: // --stale
 			f.Hidden = isWorker || isOffline
 		}
-		c.Flags = append(c.Flags, f)
-	}
-
-	for _, f := range c.Flags {
-		if b, ok := f.(*cli.BoolFlag); ok {
-			b.DisableDefaultText = true // boolean flags are always off by default
-		}
+		cmd.Flags = append(cmd.Flags, f)
 	}
 }
 
 // withOutputCheck returns an action that validates --output before it calls action. Only hone sql has further formats.
 func withOutputCheck(action cli.ActionFunc, path string) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		format := c.String("output")
+	return func(ctx context.Context, cmd *cli.Command) error {
+		format := cmd.String("output")
 		switch format {
 		case cmdutil.OutputTable, cmdutil.OutputJSON, cmdutil.OutputYAML:
-			return action(c)
+			return action(ctx, cmd)
 		}
 
 		if path != "sql" {
@@ -281,20 +266,26 @@ func withOutputCheck(action cli.ActionFunc, path string) cli.ActionFunc {
 		if sqlcmd.StreamFormats[format] == "" {
 			return usage.Errorf("--output is table, json, yaml, csv, ndjson, parquet or arrow, not %q", format)
 		}
-		return action(c)
+		return action(ctx, cmd)
 	}
 }
 
-// CommonFlags returns the flags that every command accepts, at any position.
+// CommonFlags returns the flags that every command accepts, at any position. They are local: commands do not
+// inherit them from the root, because addCommonFlags hides or omits them for some.
 func CommonFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{
 			Name:    "server",
 			Usage:   "the server's `URL`; for a cluster, the nodes' URLs, comma-separated",
 			Value:   api.DefaultServer,
-			EnvVars: []string{"HONE_SERVER"},
+			Sources: cli.EnvVars("HONE_SERVER"),
+			Local:   true,
 		},
-		flags.Bool("stale", "allow stale reads: any node may respond, even if it lags behind the leader"),
+		&cli.BoolFlag{
+			Name:  "stale",
+			Usage: "allow stale reads: any node may respond, even if it lags behind the leader",
+			Local: true,
+		},
 		cmdutil.OutputFlag(),
 	}
 }

@@ -1,11 +1,12 @@
 package cli
 
 import (
+	"context"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/internal/lists"
@@ -43,8 +44,8 @@ func completionCommand() *cli.Command {
 			Name:        shell,
 			Usage:       "print the completion script for " + shell,
 			Description: "Example:\n   " + install,
-			Action: cmdutil.NoArgs(func(c *cli.Context) error {
-				_, err := io.WriteString(c.App.Writer, completions[shell])
+			Action: cmdutil.NoArgs(func(_ context.Context, cmd *cli.Command) error {
+				_, err := io.WriteString(cmd.Writer, completions[shell])
 				return err
 			}),
 		}
@@ -53,7 +54,7 @@ func completionCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "completion",
 		Usage: "print a shell completion script for bash, zsh or fish",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			script("bash", "hone completion bash > ~/.local/share/bash-completion/completions/hone"),
 			script("zsh",
 				"hone completion zsh > ~/.zfunc/_hone      # with fpath+=~/.zfunc before compinit in ~/.zshrc"),
@@ -64,8 +65,8 @@ func completionCommand() *cli.Command {
 				ArgsUsage:   "-- WORD...",
 				Hidden:      true,
 				Description: "Example:\n   hone completion words -- campaign sh",
-				Action: func(c *cli.Context) error {
-					cmdutil.WriteLines(c.App.Writer, Complete(c.App.Commands, c.Args().Slice()))
+				Action: func(_ context.Context, cmd *cli.Command) error {
+					cmdutil.WriteLines(cmd.Writer, Complete(cmd.Root(), cmd.Args().Slice()))
 					return nil
 				},
 			},
@@ -73,14 +74,15 @@ func completionCommand() *cli.Command {
 	}
 }
 
-// Complete returns the commands, flags or flag values that can complete the last of words. level holds the commands
-// that the first word may name. An empty result means that the shell should offer file names.
-func Complete(level []*cli.Command, words []string) []string {
+// Complete returns the commands, flags or flag values that can complete the last of words, which follow the name of
+// the root command. An empty result means that the shell should offer file names.
+func Complete(root *cli.Command, words []string) []string {
 	if len(words) == 0 {
 		words = []string{""}
 	}
 
 	last := words[len(words)-1]
+	command := root
 	var flags []cli.Flag
 	pendingFlag := "" // the flag whose value comes next
 
@@ -95,9 +97,9 @@ func Complete(level []*cli.Command, words []string) []string {
 				pendingFlag = name
 			}
 		default:
-			if command := FindCommand(level, word); command != nil {
-				level = command.Subcommands
-				flags = command.Flags
+			if sub := command.Command(word); sub != nil {
+				command = sub
+				flags = sub.Flags
 			}
 		}
 	}
@@ -110,8 +112,9 @@ func Complete(level []*cli.Command, words []string) []string {
 		return nil
 	case strings.HasPrefix(last, "-"):
 		offers = lists.Map(flags, func(f cli.Flag) string { return "--" + f.Names()[0] })
+		offers = slices.DeleteFunc(offers, isHelp)
 	default:
-		offers = names(level)
+		offers = names(command.Commands)
 	}
 
 	offers = slices.DeleteFunc(offers, func(word string) bool { return !strings.HasPrefix(word, last) })

@@ -4,35 +4,35 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/internal/humanize"
-	"hone/internal/lists"
 	"hone/spec"
 	"hone/spec/usage"
 )
 
-// reorderArgs rewrites a command line into the only order that the flag library accepts, `hone COMMAND ... FLAGS
-// -- ARGUMENTS`, so that users can put flags anywhere. It rejects unknown commands. For hone help all, it also
-// modifies app, so that the help lists every command.
+// reorderArgs rewrites a command line as `hone COMMAND ... FLAGS -- ARGUMENTS`, so that users can put flags anywhere:
+// the library accepts a flag only after the command that declares it. It rejects unknown commands. For hone help all,
+// it also modifies app, so that the help lists every command.
 //
 // args[0] is the program's name. The slice args[:1:1] has no spare capacity, so appending to it leaves args intact.
-func reorderArgs(app *cli.App, args []string) ([]string, error) {
+func reorderArgs(app *cli.Command, args []string) ([]string, error) {
 	if len(args) == 0 {
 		return args, nil
 	}
 	if len(args) > 1 && args[1] == "help" { // hone help COMMAND is hone COMMAND --help
 		args = append(append(args[:1:1], args[2:]...), "--help")
 		if args[1] == "all" { // hone help all is hone --help with every group of commands
-			app.CustomAppHelpTemplate = groupedHelpTemplate(CommandGroups())
+			app.CustomRootCommandHelpTemplate = groupedHelpTemplate(CommandGroups())
 			args = slices.Delete(args, 1, 2)
 		}
 	}
 
-	// level holds the commands that the next word may name, and flags the flags of the last command that was named.
-	level := app.Commands
-	flags := app.Flags
+	// command is the last one that was named.
+	command := app
 
 	// The words are sorted into three lists: the program and its commands, the flags with their values, and the rest.
 	path := args[:1:1]
@@ -42,7 +42,7 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 	// A flag may precede the command that declares it, so fall back to all commands' flags to decide whether it
 	// takes a value.
 	takesValue := func(name string) bool {
-		takes, ok := LookupFlag(flags, name)
+		takes, ok := LookupFlag(command.Flags, name)
 		if !ok {
 			takes, _ = LookupFlag(allFlags(app.Commands), name)
 		}
@@ -57,33 +57,33 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 			arguments = append(arguments, rest...)
 			rest = nil
 		case len(arg) > 1 && arg[0] == '-': // a lone - is an argument: standard input
-			options = append(options, arg)
+			options = append(options, asFlag(arg))
 			name, _, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 			if !hasValue && takesValue(name) && len(rest) > 0 {
 				options = append(options, rest[0])
 				rest = rest[1:]
 			}
-		case len(level) > 0: // a command is still expected
-			command := FindCommand(level, arg)
-			if command == nil {
+		case len(command.Commands) > 0: // a command is still expected
+			sub := command.Command(arg)
+			if sub == nil {
 				return nil, usage.Errorf("there is no command %q%s",
-					strings.Join(append(path[1:], arg), " "), nearest(level, arg))
+					strings.Join(append(path[1:], arg), " "), nearest(command.Commands, arg))
 			}
-			path = append(path, command.Name)
-			level = command.Subcommands
-			flags = command.Flags
+			path = append(path, sub.Name)
+			command = sub
 		default:
 			arguments = append(arguments, arg)
 		}
 	}
 
 	if slices.ContainsFunc(options, isHelp) {
-		return append(path, "--help"), nil // the library would treat an argument as a help topic
+		return append(path, "--help"), nil // the library would fail on an invalid flag that precedes it
 	}
 	if slices.Equal(path[1:], []string{"alert"}) {
 		path = append(path, "list")
-	} else if len(level) > 0 && len(path) > 1 { // the last command named has subcommands, and none was chosen
-		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], humanize.List(names(level)))
+	} else if len(command.Commands) > 0 && command != app { // no subcommand was chosen
+		return nil, usage.Errorf("hone %s needs one of the commands %s",
+			path[1], humanize.List(names(command.Commands)))
 	}
 
 	out := append(path, options...)
@@ -93,13 +93,17 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 	return out, nil
 }
 
-func isHelp(option string) bool { return option == "--help" || option == "-help" || option == "-h" }
-
-// FindCommand returns the command with the given name, or nil.
-func FindCommand(commands []*cli.Command, name string) *cli.Command {
-	command, _ := lists.First(commands, func(c *cli.Command) bool { return c.HasName(name) })
-	return command
+// asFlag gives a word such as -5 a second dash, so that the library reports an unknown flag. The library would take it
+// for an argument, which would then precede the real ones.
+func asFlag(word string) string {
+	first, _ := utf8.DecodeRuneInString(word[1:])
+	if first == '-' || unicode.IsLetter(first) {
+		return word
+	}
+	return "-" + word
 }
+
+func isHelp(option string) bool { return option == "--help" || option == "-help" || option == "-h" }
 
 // names returns the names of the commands that are not hidden.
 func names(commands []*cli.Command) []string {
@@ -126,7 +130,7 @@ func LookupFlag(flags []cli.Flag, name string) (takesValue, ok bool) {
 func allFlags(commands []*cli.Command) []cli.Flag {
 	var out []cli.Flag
 	for _, c := range commands {
-		out = slices.Concat(out, c.Flags, allFlags(c.Subcommands))
+		out = slices.Concat(out, c.Flags, allFlags(c.Commands))
 	}
 	return out
 }

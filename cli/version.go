@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/server/buildinfo"
@@ -15,8 +16,8 @@ func versionCommand() *cli.Command {
 		Name:        "version",
 		Usage:       "print the release and commit of this build",
 		Description: "Example:\n   hone version --output json",
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			return cmdutil.Show(c, buildinfo.Current(), func(w io.Writer) { fmt.Fprintln(w, buildinfo.Current()) })
+		Action: cmdutil.NoArgs(func(_ context.Context, cmd *cli.Command) error {
+			return cmdutil.Show(cmd, buildinfo.Current(), func(w io.Writer) { fmt.Fprintln(w, buildinfo.Current()) })
 		}),
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/bench/measure"
 	"hone/bench/testbed"
@@ -37,21 +37,21 @@ func Command() *cli.Command {
 				DefaultText: "built from this tree",
 			},
 		},
-		Action: func(c *cli.Context) error {
-			if c.Int("seeds") < measure.OrQuick(2, 1) {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if cmd.Int("seeds") < measure.OrQuick(2, 1) {
 				return errors.New("--seeds must be at least 2 for a confidence interval")
 			}
-			if measure.Quick && !c.IsSet("to") {
+			if measure.Quick && !cmd.IsSet("to") {
 				return errors.New("--quick needs a file of its own in --to: a full run would resume from its results")
 			}
 
 			a := &acceptance{
-				first:       c.Uint64("first"),
-				seeds:       c.Int("seeds"),
-				resultsPath: c.String("to"),
-				hone:        c.String("hone"),
+				first:       cmd.Uint64("first"),
+				seeds:       cmd.Int("seeds"),
+				resultsPath: cmd.String("to"),
+				hone:        cmd.String("hone"),
 			}
-			return a.run(c.Context)
+			return a.run(ctx)
 		},
 	}
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	duckdb "github.com/duckdb/duckdb-go/v2"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/bench/measure"
@@ -49,23 +49,23 @@ func Command() *cli.Command {
 			&cli.StringFlag{Name: "to", Usage: "write the results into this Markdown `FILE`, too"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"},
 		},
-		Action: func(c *cli.Context) (err error) {
+		Action: func(ctx context.Context, cmd *cli.Command) (err error) {
 			var measures []measure.Measure
 			switch {
-			case c.Duration("each") < time.Millisecond:
+			case cmd.Duration("each") < time.Millisecond:
 				return errors.New("--each must be at least 1ms")
-			case c.Bool("secure") && c.IsSet("to"):
+			case cmd.Bool("secure") && cmd.IsSet("to"):
 				return errors.New("--to writes the table of the comparison with DuckDB, which --secure does not run")
-			case c.Bool("secure"):
-				measures, err = measureSecureAnalytics(c.Context, c.String("hone"), c.Duration("each"))
+			case cmd.Bool("secure"):
+				measures, err = measureSecureAnalytics(ctx, cmd.String("hone"), cmd.Duration("each"))
 			default:
-				measures, err = measureAnalytics(c.Context, c.String("hone"), c.Duration("each"), c.Int("held"))
+				measures, err = measureAnalytics(ctx, cmd.String("hone"), cmd.Duration("each"), cmd.Int("held"))
 			}
 
-			if to := c.String("to"); to != "" && err == nil {
+			if to := cmd.String("to"); to != "" && err == nil {
 				err = measure.WriteInto(to, "analytics", measures)
 			}
-			if c.String("output") == "json" {
+			if cmd.String("output") == "json" {
 				return errors.Join(err, measure.WriteLines(os.Stdout, measures))
 			}
 			measure.WriteTable(os.Stdout, measures)

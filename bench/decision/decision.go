@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/bench/measure"
 	"hone/loop/decide"
@@ -124,23 +124,23 @@ func Command() *cli.Command {
 				Usage: "a Python `COMMAND` that has the packages sliceline and, for holdout, divexplorer and scikit-learn, to compare with",
 			},
 		},
-		Action: func(c *cli.Context) error {
-			o, chosen, err := readOptions(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			o, chosen, err := readOptions(cmd)
 			if err != nil {
 				return err
 			}
-			return runParts(c, o, chosen)
+			return runParts(ctx, cmd, o, chosen)
 		},
 	}
 }
 
 // runParts runs the parts in order and prints their measures, even if it is interrupted.
-func runParts(c *cli.Context, o *options, chosen []part) error {
+func runParts(ctx context.Context, cmd *cli.Command, o *options, chosen []part) error {
 	var measures []measure.Measure
 	var partErr error
 	byPart := map[string][]measure.Measure{}
 	for _, p := range chosen {
-		found, err := p.run(c.Context, o)
+		found, err := p.run(ctx, o)
 		if err != nil {
 			partErr = fmt.Errorf("%s: %w", p.name(), err)
 			if errors.Is(err, context.Canceled) {
@@ -155,7 +155,7 @@ func runParts(c *cli.Context, o *options, chosen []part) error {
 		measures = append(measures, found...)
 	}
 
-	if c.String("output") == "json" {
+	if cmd.String("output") == "json" {
 		if err := measure.WriteLines(os.Stdout, measures); err != nil {
 			return err
 		}
@@ -163,62 +163,62 @@ func runParts(c *cli.Context, o *options, chosen []part) error {
 		measure.WriteTable(os.Stdout, measures)
 	}
 
-	if to := c.String("to"); to != "" && len(byPart) > 0 {
+	if to := cmd.String("to"); to != "" && len(byPart) > 0 {
 		return errors.Join(partErr, writeResults(to, byPart, o))
 	}
 	return partErr
 }
 
 // readOptions validates the flags, and returns the options and the parts to run.
-func readOptions(c *cli.Context) (*options, []part, error) {
-	if c.NArg() > 0 {
-		return nil, nil, fmt.Errorf("decision takes no argument, got %q", c.Args().First())
+func readOptions(cmd *cli.Command) (*options, []part, error) {
+	if cmd.NArg() > 0 {
+		return nil, nil, fmt.Errorf("decision takes no argument, got %q", cmd.Args().First())
 	}
-	if out := c.String("output"); out != "table" && out != "json" {
+	if out := cmd.String("output"); out != "table" && out != "json" {
 		return nil, nil, fmt.Errorf("--output %q: table or json", out)
 	}
 
 	for _, name := range []string{"seeds", "rounds", "samples", "first-samples", "steps", "arms"} {
-		if c.Int(name) < 1 {
+		if cmd.Int(name) < 1 {
 			return nil, nil, fmt.Errorf("--%s must be at least 1", name)
 		}
 	}
 
-	if c.Int("first-samples") > c.Int("samples") {
+	if cmd.Int("first-samples") > cmd.Int("samples") {
 		return nil, nil, errors.New("--first-samples must not exceed --samples")
 	}
-	if c.Int("evaluation") < 0 || c.Int("long") < 0 {
+	if cmd.Int("evaluation") < 0 || cmd.Int("long") < 0 {
 		return nil, nil, errors.New("--evaluation and --long must not be negative")
 	}
 
 	o := &options{
 		log:          os.Stderr,
-		first:        c.Uint64("first"),
-		seeds:        c.Int("seeds"),
-		rounds:       c.Int("rounds"),
-		samples:      uint64(c.Int("samples")),
-		firstSamples: uint64(c.Int("first-samples")),
-		evaluation:   uint64(c.Int("evaluation")),
-		steps:        c.Int("steps"),
-		maxRounds:    max(c.Int("long"), c.Int("rounds")),
-		concurrency:  c.Int("arms"),
-		store:        c.String("store"),
-		explain:      c.Bool("explain"),
-		adult:        c.String("adult"),
-		python:       c.String("python"),
+		first:        cmd.Uint64("first"),
+		seeds:        cmd.Int("seeds"),
+		rounds:       cmd.Int("rounds"),
+		samples:      uint64(cmd.Int("samples")),
+		firstSamples: uint64(cmd.Int("first-samples")),
+		evaluation:   uint64(cmd.Int("evaluation")),
+		steps:        cmd.Int("steps"),
+		maxRounds:    max(cmd.Int("long"), cmd.Int("rounds")),
+		concurrency:  cmd.Int("arms"),
+		store:        cmd.String("store"),
+		explain:      cmd.Bool("explain"),
+		adult:        cmd.String("adult"),
+		python:       cmd.String("python"),
 	}
 
 	var err error
-	o.worlds, err = measure.ChosenOf("world", c.StringSlice("world"), worldNames())
+	o.worlds, err = measure.ChosenOf("world", cmd.StringSlice("world"), worldNames())
 	if err != nil {
 		return nil, nil, err
 	}
 
-	o.strategies, err = measure.ChosenOf("strategy", c.StringSlice("strategy"), decide.Strategies())
+	o.strategies, err = measure.ChosenOf("strategy", cmd.StringSlice("strategy"), decide.Strategies())
 	if err != nil {
 		return nil, nil, err
 	}
-	names, err := measure.ChosenOf("part", c.StringSlice("part"), partNames())
+	names, err := measure.ChosenOf("part", cmd.StringSlice("part"), partNames())
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,11 +1,12 @@
 package detectors
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/bench/measure"
 	"hone/internal/lists"
@@ -23,7 +24,10 @@ func Command() *cli.Command {
 			&cli.StringFlag{Name: "store", Required: true, Usage: "the `DIR` that real/scene_detections.py has written"},
 			&cli.StringSliceFlag{Name: "part", Usage: "measure only this `PART`: gate, figure or drafts"},
 			&cli.IntFlag{Name: "draws", Value: 480, Usage: "draw the labelled photographs `N` times for each figure"},
-			&cli.Float64Flag{Name: "min-score", Usage: "drop the detections below this `SCORE`, as a command predict may"},
+			&cli.FloatFlag{
+				Name:  "min-score",
+				Usage: "drop the detections below this `SCORE`, as a command predict may",
+			},
 		},
 		Action: run,
 	}
@@ -39,12 +43,12 @@ var parts = map[string]struct {
 	"drafts": {draftHeader, (*task).draftRows},
 }
 
-func run(c *cli.Context) error {
-	chosen, err := measure.ChosenOf("part", c.StringSlice("part"), lists.SortedKeys(parts))
+func run(_ context.Context, cmd *cli.Command) error {
+	chosen, err := measure.ChosenOf("part", cmd.StringSlice("part"), lists.SortedKeys(parts))
 	if err != nil {
 		return err
 	}
-	tasks, err := readTasks(c.String("store"), c.Float64("min-score"))
+	tasks, err := readTasks(cmd.String("store"), cmd.Float("min-score"))
 	if err != nil {
 		return err
 	}
@@ -54,11 +58,11 @@ func run(c *cli.Context) error {
 	for _, part := range chosen {
 		var rows [][]string
 		for _, name := range lists.SortedKeys(tasks) {
-			rows = append(rows, parts[part].rows(&task{name: name, trainings: tasks[name], draws: c.Int("draws")})...)
+			rows = append(rows, parts[part].rows(&task{name: name, trainings: tasks[name], draws: cmd.Int("draws")})...)
 		}
 		measure.WriteMarkdown(&page, parts[part].header, rows)
 	}
-	_, err = fmt.Fprint(c.App.Writer, page.String())
+	_, err = fmt.Fprint(cmd.Writer, page.String())
 	return err
 }
 

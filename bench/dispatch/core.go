@@ -13,7 +13,7 @@ import (
 	"runtime/pprof"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
@@ -39,15 +39,15 @@ func CoreNodeCommand() *cli.Command {
 			&cli.StringFlag{Name: "listen"}, &cli.StringFlag{Name: "peer-listen"}, &cli.StringFlag{Name: "join"},
 			&cli.StringFlag{Name: "profile"},
 		},
-		Action: func(c *cli.Context) error {
-			if to := c.String("profile"); to != "" {
-				stop, err := startProfile(filepath.Join(to, c.String("node")+".pprof"))
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if to := cmd.String("profile"); to != "" {
+				stop, err := startProfile(filepath.Join(to, cmd.String("node")+".pprof"))
 				if err != nil {
 					return err
 				}
 				defer stop()
 			}
-			return coreNode(c)
+			return coreNode(ctx, cmd)
 		},
 	}
 }
@@ -69,16 +69,16 @@ func startProfile(path string) (stop func(), err error) {
 }
 
 // coreNode is `hone serve` without ingest, gates and view.
-func coreNode(c *cli.Context) error {
-	listener, err := net.Listen("tcp", c.String("listen"))
+func coreNode(ctx context.Context, cmd *cli.Command) error {
+	listener, err := net.Listen("tcp", cmd.String("listen"))
 	if err != nil {
 		return err
 	}
-	peers, err := net.Listen("tcp", c.String("peer-listen"))
+	peers, err := net.Listen("tcp", cmd.String("peer-listen"))
 	if err != nil {
 		return err
 	}
-	store, err := lake.Open(lake.Options{Dir: c.String("lake")})
+	store, err := lake.Open(lake.Options{Dir: cmd.String("lake")})
 	if err != nil {
 		return err
 	}
@@ -86,14 +86,14 @@ func coreNode(c *cli.Context) error {
 
 	// Create the Raft node. A node that joins needs the existing cluster's ID.
 	options := replica.Options{
-		Dir:   filepath.Join(c.String("data"), "raft"),
-		Name:  c.String("node"),
+		Dir:   filepath.Join(cmd.String("data"), "raft"),
+		Name:  cmd.String("node"),
 		Peers: &replica.Peers{Listener: peers},
-		URL:   "http://" + c.String("listen"),
+		URL:   "http://" + cmd.String("listen"),
 	}
 	options.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	if join := c.String("join"); join != "" {
-		joined, err := api.New(join).Node(c.Context)
+	if join := cmd.String("join"); join != "" {
+		joined, err := api.New(join).Node(ctx)
 		if err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func coreNode(c *cli.Context) error {
 	})
 	mux.Handle("GET /v1/workers", hub)
 
-	group, ctx := errgroup.WithContext(c.Context)
+	group, ctx := errgroup.WithContext(ctx)
 	server := &http.Server{Handler: httpapi.RouteToLeader(coord, nil, mux)}
 	group.Go(func() error { return coordinator.TuneGC(ctx, coordinator.ServerGarbage) })
 	group.Go(func() error { return hub.Run(ctx) })

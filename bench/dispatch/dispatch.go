@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/bench/measure"
 	"hone/bench/testbed"
@@ -115,7 +115,7 @@ The disk's fsync rate is measured before and after each part.`,
 			&cli.IntSliceFlag{
 				Name:  "connections",
 				Usage: "workers in the part peak, repeatable",
-				Value: cli.NewIntSlice(8, 1000),
+				Value: []int{8, 1000},
 			},
 			&cli.IntFlag{Name: "window", Usage: "units in flight across all workers in the part peak", Value: 4000},
 			&cli.IntFlag{Name: "repeat", Usage: "interleaved runs of each configuration in the part peak", Value: 3},
@@ -123,7 +123,7 @@ The disk's fsync rate is measured before and after each part.`,
 			&cli.IntSliceFlag{
 				Name:  "nodes",
 				Usage: "nodes of the cluster in the part failover, repeatable",
-				Value: cli.NewIntSlice(3, 5),
+				Value: []int{3, 5},
 			},
 			&cli.IntFlag{Name: "idle", Usage: "how many workers are idle", Value: 10_000},
 			&cli.DurationFlag{
@@ -144,12 +144,12 @@ The disk's fsync rate is measured before and after each part.`,
 				Usage: "write a CPU profile of each core node, and of the workers, into `DIR`",
 			},
 		},
-		Action: func(c *cli.Context) error {
-			o, chosen, err := readDispatch(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			o, chosen, err := readDispatch(cmd)
 			if err != nil {
 				return err
 			}
-			return dispatch(c, o, chosen)
+			return dispatch(ctx, cmd, o, chosen)
 		},
 	}
 }
@@ -163,61 +163,61 @@ func dispatchNames() []string {
 }
 
 // readDispatch validates the flags, and returns the options and the parts to run.
-func readDispatch(c *cli.Context) (*options, []dispatchPart, error) {
-	if c.NArg() > 0 {
-		return nil, nil, fmt.Errorf("dispatch takes no argument, got %q", c.Args().First())
+func readDispatch(cmd *cli.Command) (*options, []dispatchPart, error) {
+	if cmd.NArg() > 0 {
+		return nil, nil, fmt.Errorf("dispatch takes no argument, got %q", cmd.Args().First())
 	}
-	if out := c.String("output"); out != "table" && out != "json" {
+	if out := cmd.String("output"); out != "table" && out != "json" {
 		return nil, nil, fmt.Errorf("--output %q: table or json", out)
 	}
 
 	for _, name := range []string{"unit-size", "payload", "rate", "window", "repeat", "times", "idle"} {
-		if c.Int(name) < 1 {
+		if cmd.Int(name) < 1 {
 			return nil, nil, fmt.Errorf("--%s must be at least 1", name)
 		}
 	}
 
-	if c.Duration("seconds") < time.Second {
+	if cmd.Duration("seconds") < time.Second {
 		return nil, nil, errors.New("--seconds must be at least 1s")
 	}
 
-	for _, n := range c.IntSlice("connections") {
+	for _, n := range cmd.IntSlice("connections") {
 		if n < 1 || n > 10_000 {
 			return nil, nil, fmt.Errorf("--connections %d: 1 to 10000", n)
 		}
 	}
 
-	if n := slices.Min(c.IntSlice("nodes")); n < 3 {
+	if n := slices.Min(cmd.IntSlice("nodes")); n < 3 {
 		return nil, nil, fmt.Errorf("--nodes %d: a failover needs at least 3", n)
 	}
 
 	o := &options{
 		log:              os.Stderr,
-		dir:              c.String("dir"),
-		hone:             c.String("hone"),
-		unitSize:         c.Int("unit-size"),
-		payload:          c.Int("payload"),
-		duration:         c.Duration("seconds"),
-		rate:             c.Int("rate"),
-		connections:      c.IntSlice("connections"),
-		window:           c.Int("window"),
-		repeat:           c.Int("repeat"),
-		failovers:        c.Int("times"),
-		idle:             c.Int("idle"),
-		idleFor:          c.Duration("idle-for"),
-		profile:          c.String("profile"),
-		competitorBinary: c.String("peers"),
-		competitors:      c.StringSlice("peer"),
-		clusterSizes:     c.IntSlice("nodes"),
+		dir:              cmd.String("dir"),
+		hone:             cmd.String("hone"),
+		unitSize:         cmd.Int("unit-size"),
+		payload:          cmd.Int("payload"),
+		duration:         cmd.Duration("seconds"),
+		rate:             cmd.Int("rate"),
+		connections:      cmd.IntSlice("connections"),
+		window:           cmd.Int("window"),
+		repeat:           cmd.Int("repeat"),
+		failovers:        cmd.Int("times"),
+		idle:             cmd.Int("idle"),
+		idleFor:          cmd.Duration("idle-for"),
+		profile:          cmd.String("profile"),
+		competitorBinary: cmd.String("peers"),
+		competitors:      cmd.StringSlice("peer"),
+		clusterSizes:     cmd.IntSlice("nodes"),
 	}
 
-	names, err := measure.ChosenOf("cycle", c.StringSlice("cycle"), []string{
+	names, err := measure.ChosenOf("cycle", cmd.StringSlice("cycle"), []string{
 		string(testbed.Product), string(testbed.Core), string(testbed.Secure),
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	if !c.IsSet("cycle") {
+	if !cmd.IsSet("cycle") {
 		names = []string{string(testbed.Product), string(testbed.Core)}
 	}
 
@@ -225,7 +225,7 @@ func readDispatch(c *cli.Context) (*options, []dispatchPart, error) {
 		o.variants = append(o.variants, testbed.Cycle(name))
 	}
 
-	names, err = measure.ChosenOf("part", c.StringSlice("part"), dispatchNames())
+	names, err = measure.ChosenOf("part", cmd.StringSlice("part"), dispatchNames())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -240,7 +240,7 @@ func readDispatch(c *cli.Context) (*options, []dispatchPart, error) {
 }
 
 // dispatch runs the parts and prints their measures, even if a part fails.
-func dispatch(c *cli.Context, o *options, chosen []dispatchPart) (err error) {
+func dispatch(ctx context.Context, cmd *cli.Command, o *options, chosen []dispatchPart) (err error) {
 	if o.dir == "" {
 		o.dir, err = os.MkdirTemp("", "hone-dispatch-")
 		if err != nil {
@@ -259,7 +259,7 @@ func dispatch(c *cli.Context, o *options, chosen []dispatchPart) (err error) {
 		return p != peakPart{} && p != pacedPart{}
 	})
 	if cycleNeedsProduct || partNeedsProduct {
-		o.hone, err = testbed.Build(c.Context, o.hone, o.dir)
+		o.hone, err = testbed.Build(ctx, o.hone, o.dir)
 		if err != nil {
 			return err
 		}
@@ -278,7 +278,7 @@ func dispatch(c *cli.Context, o *options, chosen []dispatchPart) (err error) {
 	for _, p := range chosen {
 		for _, step := range []func() ([]measure.Measure, error){
 			func() ([]measure.Measure, error) { return o.measureFsync(p.name() + "/fsync/before") },
-			func() ([]measure.Measure, error) { return p.run(c.Context, o) },
+			func() ([]measure.Measure, error) { return p.run(ctx, o) },
 			func() ([]measure.Measure, error) { return o.measureFsync(p.name() + "/fsync/after") },
 		} {
 			found, err := step()
@@ -288,12 +288,12 @@ func dispatch(c *cli.Context, o *options, chosen []dispatchPart) (err error) {
 			}
 		}
 
-		if c.Context.Err() != nil {
+		if ctx.Err() != nil {
 			break
 		}
 	}
 
-	if c.String("output") == "json" {
+	if cmd.String("output") == "json" {
 		return errors.Join(partErrs, measure.WriteLines(os.Stdout, measures))
 	}
 	if len(measures) > 0 {

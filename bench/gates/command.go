@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // part is one part of the benchmark. It reports progress to options.log and returns early when the context ends.
@@ -44,7 +44,7 @@ var parts = []part{
 // options are shared by all parts.
 type options struct {
 	log   io.Writer
-	flags *cli.Context
+	flags *cli.Command
 	// dir is an empty directory of the running part, which is removed afterwards.
 	dir  string
 	seed uint64
@@ -98,13 +98,13 @@ func Command(write func(w io.Writer, output string, measures []Measure) error) *
 				Usage: "a Python `PROGRAM` with the packages of bench/gates/requirements.txt (default: install them into a cached environment)",
 			},
 		}, flags...),
-		Action: func(c *cli.Context) error {
-			if c.NArg() > 0 {
-				return fmt.Errorf("gates takes no argument, got %q", c.Args().First())
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if cmd.NArg() > 0 {
+				return fmt.Errorf("gates takes no argument, got %q", cmd.Args().First())
 			}
 
-			output := c.String("output")
-			chosen := c.StringSlice("part")
+			output := cmd.String("output")
+			chosen := cmd.StringSlice("part")
 			if output != "table" && output != "json" {
 				return fmt.Errorf("--output %q: table or json", output)
 			}
@@ -119,9 +119,9 @@ func Command(write func(w io.Writer, output string, measures []Measure) error) *
 				if len(chosen) > 0 && !slices.Contains(chosen, p.name) {
 					continue
 				}
-				measures, err := p.measure(c)
+				measures, err := p.measure(ctx, cmd)
 				if len(measures) > 0 {
-					err = errors.Join(err, write(c.App.Writer, output, measures))
+					err = errors.Join(err, write(cmd.Writer, output, measures))
 				}
 				if err != nil {
 					return fmt.Errorf("%s: %w", p.name, err)
@@ -133,12 +133,12 @@ func Command(write func(w io.Writer, output string, measures []Measure) error) *
 }
 
 // measure runs the part in a temporary directory.
-func (p part) measure(c *cli.Context) ([]Measure, error) {
+func (p part) measure(ctx context.Context, cmd *cli.Command) ([]Measure, error) {
 	dir, err := os.MkdirTemp("", "hone-gates-")
 	if err != nil {
 		return nil, err
 	}
-	o := &options{log: os.Stderr, flags: c, dir: dir, seed: c.Uint64("seed")}
-	measures, err := p.run(c.Context, o)
+	o := &options{log: os.Stderr, flags: cmd, dir: dir, seed: cmd.Uint64("seed")}
+	measures, err := p.run(ctx, o)
 	return measures, errors.Join(err, os.RemoveAll(dir))
 }

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/internal/lists"
 	"hone/loop"

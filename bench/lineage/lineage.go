@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/bench/measure"
@@ -44,9 +44,9 @@ func Command() *cli.Command {
 			&cli.StringFlag{Name: "hone", Usage: "measure this `BINARY`", DefaultText: "one built from this checkout"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"},
 		},
-		Action: func(c *cli.Context) error {
-			measures, err := measureLineage(c.Context, c.String("hone"), c.String("data"), c.Uint64("samples"))
-			if c.String("output") == "json" {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			measures, err := measureLineage(ctx, cmd.String("hone"), cmd.String("data"), cmd.Uint64("samples"))
+			if cmd.String("output") == "json" {
 				return errors.Join(err, measure.WriteLines(os.Stdout, measures))
 			}
 			measure.WriteTable(os.Stdout, measures)

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"gonum.org/v1/gonum/stat"
 
 	"hone/bench/measure"
@@ -75,22 +75,22 @@ with two, which the client and the server share.`,
 			},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
 		},
-		Action: func(c *cli.Context) error {
-			if out := c.String("output"); out != "table" && out != "json" {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if out := cmd.String("output"); out != "table" && out != "json" {
 				return fmt.Errorf("--output %q: table or json", out)
 			}
-			if c.Int("turns") < measure.OrQuick(2, 1) || c.Int("samples") < 1 || c.Int("workers") < 0 {
+			if cmd.Int("turns") < measure.OrQuick(2, 1) || cmd.Int("samples") < 1 || cmd.Int("workers") < 0 {
 				return errors.New(
 					"--turns must be at least 2 for a confidence interval, --samples at least 1 and --workers at least 0")
 			}
 
 			packages := "webdataset, PIL"
-			hasLargeSamples := c.Bool("bucket") || c.Bool("export")
+			hasLargeSamples := cmd.Bool("bucket") || cmd.Bool("export")
 			if !hasLargeSamples {
 				packages = measure.OrQuick("torch, "+packages, packages)
 			}
 
-			checkImports := exec.CommandContext(c.Context, c.String("python"), "-c", "import "+packages)
+			checkImports := exec.CommandContext(ctx, cmd.String("python"), "-c", "import "+packages)
 			if out, err := checkImports.CombinedOutput(); err != nil {
 				return fmt.Errorf("bench loader needs %s; name a Python that has them by --python: %w\n%s",
 					packages, err, out)
@@ -102,29 +102,29 @@ with two, which the client and the server share.`,
 			}
 			defer os.RemoveAll(dir)
 
-			binary, err := testbed.Build(c.Context, c.String("hone"), dir)
+			binary, err := testbed.Build(ctx, cmd.String("hone"), dir)
 			if err != nil {
 				return err
 			}
 
 			l := &loaderBench{
 				dir:    dir,
-				python: c.String("python"),
+				python: cmd.String("python"),
 				hone:   binary,
-				bucket: c.Bool("bucket"),
-				export: c.Bool("export"),
+				bucket: cmd.Bool("bucket"),
+				export: cmd.Bool("export"),
 			}
-			samples := c.Int("samples")
-			if hasLargeSamples && !c.IsSet("samples") {
+			samples := cmd.Int("samples")
+			if hasLargeSamples && !cmd.IsSet("samples") {
 				samples = 2000
 			}
 
-			measures, err := l.run(c.Context, samples, c.Int("turns"), c.Int("workers"))
+			measures, err := l.run(ctx, samples, cmd.Int("turns"), cmd.Int("workers"))
 			if err != nil {
 				return err
 			}
 
-			if c.String("output") == "json" {
+			if cmd.String("output") == "json" {
 				return measure.WriteLines(os.Stdout, measures)
 			}
 			measure.WriteTable(os.Stdout, measures)

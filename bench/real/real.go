@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sync/errgroup"
 
 	"hone/bench/measure"
@@ -66,31 +66,31 @@ skipped: delete the lines that a change of code outdates. Run it in the reposito
 }
 
 // runReal computes the selected results that the store lacks, and then reports on all of the tasks and seeds.
-func runReal(c *cli.Context) error {
-	if c.Int("seeds") < 1 || c.Int("first") < 0 || c.Int("jobs") < 1 {
+func runReal(ctx context.Context, cmd *cli.Command) error {
+	if cmd.Int("seeds") < 1 || cmd.Int("first") < 0 || cmd.Int("jobs") < 1 {
 		return errors.New("--seeds and --jobs must be at least 1, and --first at least 0")
 	}
-	arms, err := selectRealArms(c.StringSlice("arm"))
+	arms, err := selectRealArms(cmd.StringSlice("arm"))
 	if err != nil {
 		return err
 	}
 
 	b := &realBench{
-		data:   c.String("data"),
-		python: c.String("python"),
-		store:  c.String("store"),
-		tasks:  c.StringSlice("task"),
+		data:   cmd.String("data"),
+		python: cmd.String("python"),
+		store:  cmd.String("store"),
+		tasks:  cmd.StringSlice("task"),
 		arms:   arms,
-		labels: c.IntSlice("labels"),
+		labels: cmd.IntSlice("labels"),
 	}
 	if len(b.tasks) == 0 {
 		b.tasks = realTaskNames()
 	}
-	for i := range c.Int("seeds") {
-		b.seeds = append(b.seeds, c.Int("first")+i)
+	for i := range cmd.Int("seeds") {
+		b.seeds = append(b.seeds, cmd.Int("first")+i)
 	}
 
-	if err := b.run(c.Context, c.String("hone"), c.Int("jobs")); err != nil {
+	if err := b.run(ctx, cmd.String("hone"), cmd.Int("jobs")); err != nil {
 		return err
 	}
 	results, err := b.read()
@@ -100,27 +100,27 @@ func runReal(c *cli.Context) error {
 	if len(results) == 0 {
 		return fmt.Errorf("%s has no results for these tasks and seeds, and --arm and --labels select no cell", b.store)
 	}
-	return reportReal(c, results)
+	return reportReal(cmd, results)
 }
 
 // reportReal prints the tables, and writes the files that the flags ask for.
-func reportReal(c *cli.Context, results []realResult) error {
-	if c.Int("seeds") == 1 {
-		fmt.Printf("The results are in %s. Tables and figures need at least two seeds.\n", c.String("store"))
+func reportReal(cmd *cli.Command, results []realResult) error {
+	if cmd.Int("seeds") == 1 {
+		fmt.Printf("The results are in %s. Tables and figures need at least two seeds.\n", cmd.String("store"))
 		return nil
 	}
 	tables := realTables(results)
 	fmt.Print(tables)
 
 	var errs []error
-	if to := c.String("to"); to != "" {
+	if to := cmd.String("to"); to != "" {
 		errs = append(errs, updateRealPage(to, tables))
 	}
 	// A figure without results keeps its file.
-	if to := c.String("plot"); to != "" && len(measuredTasks(results, labelChoice)) > 0 {
+	if to := cmd.String("plot"); to != "" && len(measuredTasks(results, labelChoice)) > 0 {
 		errs = append(errs, os.WriteFile(to, []byte(plotLabels(results)), 0o644))
 	}
-	if to := c.String("steering-plot"); to != "" && len(measuredTasks(results, cleanGenerator, wideRanges)) > 0 {
+	if to := cmd.String("steering-plot"); to != "" && len(measuredTasks(results, cleanGenerator, wideRanges)) > 0 {
 		errs = append(errs, os.WriteFile(to, []byte(plotSteering(results)), 0o644))
 	}
 	return errors.Join(errs...)

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/bench/measure"
 	"hone/bench/testbed"
@@ -62,7 +62,7 @@ It needs Linux. bench/SCALE.md describes the method.`,
 			&cli.IntSliceFlag{
 				Name:  "samples",
 				Usage: "the campaign's size, repeatable",
-				Value: cli.NewIntSlice(500_000, 5_000_000),
+				Value: []int{500_000, 5_000_000},
 			},
 			&cli.IntFlag{Name: "nodes", Usage: "servers in the cluster", Value: 1},
 			&cli.StringSliceFlag{
@@ -91,7 +91,7 @@ It needs Linux. bench/SCALE.md describes the method.`,
 				Usage: "write the data under `DIR` and keep it; the same command continues an interrupted run",
 			},
 			&cli.StringFlag{Name: "memory", Usage: "the servers' --memory, in `GIB`", DefaultText: "their default"},
-			&cli.Float64Flag{
+			&cli.FloatFlag{
 				Name:        "disk",
 				Usage:       "start only if the disk has room for `GIB` of data",
 				DefaultText: "an estimate from --samples",
@@ -102,55 +102,55 @@ It needs Linux. bench/SCALE.md describes the method.`,
 				DefaultText: "1 ms a sample, and at least 1h",
 			},
 		},
-		Action: func(c *cli.Context) (err error) {
+		Action: func(ctx context.Context, cmd *cli.Command) (err error) {
 			o := &options{
 				log:     os.Stderr,
-				hone:    c.String("hone"),
-				nodes:   c.Int("nodes"),
-				sizes:   c.IntSlice("samples"),
-				python:  c.String("python"),
-				format:  c.String("format"),
-				timeout: c.Duration("timeout"),
-				keep:    c.IsSet("keep"),
-				memory:  c.String("memory"),
-				disk:    c.Float64("disk"),
+				hone:    cmd.String("hone"),
+				nodes:   cmd.Int("nodes"),
+				sizes:   cmd.IntSlice("samples"),
+				python:  cmd.String("python"),
+				format:  cmd.String("format"),
+				timeout: cmd.Duration("timeout"),
+				keep:    cmd.IsSet("keep"),
+				memory:  cmd.String("memory"),
+				disk:    cmd.Float("disk"),
 			}
 
-			if c.NArg() > 0 {
-				return fmt.Errorf("scale takes no argument, got %q", c.Args().First())
+			if cmd.NArg() > 0 {
+				return fmt.Errorf("scale takes no argument, got %q", cmd.Args().First())
 			}
 			if o.nodes < 1 || slices.Min(o.sizes) < 100 {
 				return errors.New("--nodes must be at least 1, and --samples at least 100")
 			}
 
-			if c.IsSet("skip") {
-				o.skip, err = measure.ChosenOf("skip", c.StringSlice("skip"), names)
+			if cmd.IsSet("skip") {
+				o.skip, err = measure.ChosenOf("skip", cmd.StringSlice("skip"), names)
 				if err != nil {
 					return err
 				}
 			}
 
-			o.source, err = filepath.Abs(c.String("python-path"))
+			o.source, err = filepath.Abs(cmd.String("python-path"))
 			if err != nil {
 				return err
 			}
 			if o.keep {
-				o.dir, err = filepath.Abs(c.String("keep"))
+				o.dir, err = filepath.Abs(cmd.String("keep"))
 			} else {
-				o.dir, err = os.MkdirTemp(c.String("dir"), "hone-scale-")
+				o.dir, err = os.MkdirTemp(cmd.String("dir"), "hone-scale-")
 				defer os.RemoveAll(o.dir)
 			}
 			if err != nil {
 				return err
 			}
 
-			o.hone, err = testbed.Build(c.Context, o.hone, o.dir)
+			o.hone, err = testbed.Build(ctx, o.hone, o.dir)
 			if err != nil {
 				return err
 			}
 
 			// Like an interrupt, this signal stops the servers too.
-			ctx, stop := signal.NotifyContext(c.Context, syscall.SIGTERM)
+			ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
 			defer stop()
 			return o.run(ctx, os.Stdout)
 		},

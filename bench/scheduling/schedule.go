@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sync/errgroup"
 
 	"hone/bench/measure"
@@ -73,24 +73,24 @@ func Command() *cli.Command {
 			&cli.StringFlag{Name: "to", Usage: "write the results into this Markdown `FILE`, too"},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
 		},
-		Action: func(c *cli.Context) error {
-			if c.NArg() > 0 {
-				return fmt.Errorf("schedule takes no argument, got %q", c.Args().First())
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if cmd.NArg() > 0 {
+				return fmt.Errorf("schedule takes no argument, got %q", cmd.Args().First())
 			}
 
-			out := c.String("output")
+			out := cmd.String("output")
 			if out != "table" && out != "json" {
 				return fmt.Errorf("--output %q: table or json", out)
 			}
-			if c.Int("seeds") < 1 {
+			if cmd.Int("seeds") < 1 {
 				return errors.New("--seeds must be at least 1")
 			}
 
-			scenarioNames, err := measure.ChosenOf("scenario", c.StringSlice("scenario"), names)
+			scenarioNames, err := measure.ChosenOf("scenario", cmd.StringSlice("scenario"), names)
 			if err != nil {
 				return err
 			}
-			schedulers, err := measure.ChosenOf("contestant", c.StringSlice("contestant"), contestantNames())
+			schedulers, err := measure.ChosenOf("contestant", cmd.StringSlice("contestant"), contestantNames())
 			if err != nil {
 				return err
 			}
@@ -101,11 +101,11 @@ func Command() *cli.Command {
 					continue
 				}
 
-				seeds := measure.Seeds(c.Uint64("first"), c.Int("seeds"))
+				seeds := measure.Seeds(cmd.Uint64("first"), cmd.Int("seeds"))
 				if scenarios[i].large {
 					seeds = seeds[:(len(seeds)+2)/3] // a third, rounded up
 				}
-				found, err := contest(c.Context, &scenarios[i], schedulers, seeds)
+				found, err := contest(ctx, &scenarios[i], schedulers, seeds)
 				if err != nil {
 					return err
 				}
@@ -113,7 +113,7 @@ func Command() *cli.Command {
 			}
 
 			if slices.Contains(scenarioNames, "split") {
-				found, err := splits(measure.Seeds(c.Uint64("first"), c.Int("seeds")))
+				found, err := splits(measure.Seeds(cmd.Uint64("first"), cmd.Int("seeds")))
 				if err != nil {
 					return err
 				}
@@ -123,7 +123,7 @@ func Command() *cli.Command {
 				measures = append(measures, decisions()...)
 			}
 
-			if to := c.String("to"); to != "" {
+			if to := cmd.String("to"); to != "" {
 				if err := writeSchedules(to, measures); err != nil {
 					return err
 				}

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
@@ -44,15 +44,14 @@ var examplePages = []webPage{
 }
 
 // measureExamples measures the pages that list examples.
-func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
-	ctx := c.Context
+func measureExamples(ctx context.Context, cmd *cli.Command) (measures []measure.Measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-examples-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
 
-	binary, err := testbed.Build(ctx, c.String("hone"), dir)
+	binary, err := testbed.Build(ctx, cmd.String("hone"), dir)
 	if err != nil {
 		return nil, err
 	}
@@ -62,10 +61,10 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 	}
 	defer server.Stop()
 
-	if err := importImages(ctx, server.Client, c.Int("samples")); err != nil {
+	if err := importImages(ctx, server.Client, cmd.Int("samples")); err != nil {
 		return nil, err
 	}
-	if err := evaluateImages(ctx, server.Client, c.Int("samples")); err != nil {
+	if err := evaluateImages(ctx, server.Client, cmd.Int("samples")); err != nil {
 		return nil, err
 	}
 
@@ -79,7 +78,7 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 
 		// Load successive pages of the list, so that no cache has them, each beside the baseline query.
 		var withImagesMillis, pageMillis, baselineMillis []float64
-		for i := 1; i <= c.Int("repeat") && err == nil; i++ {
+		for i := 1; i <= cmd.Int("repeat") && err == nil; i++ {
 			var total, document float64
 			total, document, err = loadExamples(ctx, server.URL, fmt.Sprint(url, "offset=", i*examplesPerPage))
 			if err == nil {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
@@ -22,15 +22,14 @@ import (
 const experimentCampaign = "{name: %s, space: bench, generator: none, samples: 2, learn_from: [{model_line: %[1]s}]}"
 
 // measureExperiments measures the overview of a server with many experiments, each of which has figures.
-func measureExperiments(c *cli.Context) (measures []measure.Measure, err error) {
-	ctx := c.Context
+func measureExperiments(ctx context.Context, cmd *cli.Command) (measures []measure.Measure, err error) {
 	dir, err := os.MkdirTemp("", "hone-experiments-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
 
-	binary, err := testbed.Build(ctx, c.String("hone"), dir)
+	binary, err := testbed.Build(ctx, cmd.String("hone"), dir)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +53,7 @@ func measureExperiments(c *cli.Context) (measures []measure.Measure, err error) 
 	// The baseline is a request that lists the campaigns, from which earlier releases inferred the experiments.
 	for _, page := range []webPage{{"the newest", "/"}, {"all", "/?experiments=all"}} {
 		var pageMillis, baselineMillis []float64
-		for range c.Int("repeat") {
+		for range cmd.Int("repeat") {
 			loaded, err := timeGet(ctx, server.URL+page.path, fmt.Sprint("experiments/e", count-1))
 			if err != nil {
 				return measures, err

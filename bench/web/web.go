@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sync/errgroup"
 
 	"hone/bench/measure"
@@ -53,7 +53,7 @@ The part experiments finishes 1,000 experiments on one server, and loads the ove
 			&cli.StringSliceFlag{
 				Name:  "part",
 				Usage: "fleet, examples or experiments",
-				Value: cli.NewStringSlice("fleet", "examples", "experiments"),
+				Value: []string{"fleet", "examples", "experiments"},
 			},
 			&cli.IntFlag{Name: "samples", Usage: "imported images; there are ten outcomes for each", Value: 500_000},
 			&cli.IntFlag{Name: "workers", Usage: "connected workers", Value: 10_000},
@@ -65,7 +65,7 @@ The part experiments finishes 1,000 experiments on one server, and loads the ove
 				Name:    "chromium",
 				Usage:   "the browser's `COMMAND`",
 				Value:   "chromium",
-				EnvVars: []string{"CHROMIUM"},
+				Sources: cli.EnvVars("CHROMIUM"),
 			},
 			&cli.StringFlag{
 				Name:        "hone",
@@ -74,17 +74,17 @@ The part experiments finishes 1,000 experiments on one server, and loads the ove
 			},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
 			for _, name := range []string{"workers", "campaigns", "pages", "repeat", "samples"} {
-				if c.Int(name) < 1 {
+				if cmd.Int(name) < 1 {
 					return fmt.Errorf("--%s must be at least 1", name)
 				}
 			}
 
 			var measures []measure.Measure
 			var err error
-			for _, name := range c.StringSlice("part") {
-				var part func(*cli.Context) ([]measure.Measure, error)
+			for _, name := range cmd.StringSlice("part") {
+				var part func(context.Context, *cli.Command) ([]measure.Measure, error)
 				switch name {
 				case "fleet":
 					part = measureWeb
@@ -96,12 +96,12 @@ The part experiments finishes 1,000 experiments on one server, and loads the ove
 					return fmt.Errorf("--part: %q is not fleet, examples or experiments", name)
 				}
 
-				found, partErr := part(c)
+				found, partErr := part(ctx, cmd)
 				measures = append(measures, found...)
 				err = errors.Join(err, partErr)
 			}
 
-			if c.String("output") == "json" {
+			if cmd.String("output") == "json" {
 				return errors.Join(err, measure.WriteLines(os.Stdout, measures))
 			}
 			if len(measures) > 0 {
@@ -120,16 +120,15 @@ type fleetOptions struct {
 }
 
 // measureWeb runs the part fleet: it loads the pages of a busy cluster, and then keeps pages open.
-func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
-	ctx := c.Context
-	o := &fleetOptions{repeat: c.Int("repeat"), duration: c.Duration("seconds")}
+func measureWeb(ctx context.Context, cmd *cli.Command) (measures []measure.Measure, err error) {
+	o := &fleetOptions{repeat: cmd.Int("repeat"), duration: cmd.Duration("seconds")}
 	o.dir, err = os.MkdirTemp("", "hone-web-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(o.dir)
 
-	binary, err := testbed.Build(ctx, c.String("hone"), o.dir)
+	binary, err := testbed.Build(ctx, cmd.String("hone"), o.dir)
 	if err != nil {
 		return nil, err
 	}
@@ -139,11 +138,11 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 	}
 	defer func() { err = errors.Join(err, cluster.Stop()) }()
 
-	if err := cluster.CreateCampaigns(ctx, c.Int("campaigns")); err != nil {
+	if err := cluster.CreateCampaigns(ctx, cmd.Int("campaigns")); err != nil {
 		return nil, err
 	}
 	const slots, closedLoop = 8, false // a worker requests a unit only when it is told to, below
-	load, err := cluster.ConnectWorkers(ctx, c.Int("workers"), slots, 300 /* payload */, closedLoop)
+	load, err := cluster.ConnectWorkers(ctx, cmd.Int("workers"), slots, 300 /* payload */, closedLoop)
 	if err != nil {
 		return nil, err
 	}
@@ -170,11 +169,11 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 		return nil, err
 	}
 
-	measures, err = o.paints(ctx, c.String("chromium"), leader.URL)
+	measures, err = o.paints(ctx, cmd.String("chromium"), leader.URL)
 	if err != nil {
 		return measures, err
 	}
-	open, err := o.measureOpenPages(load, leader, c.Int("pages"))
+	open, err := o.measureOpenPages(load, leader, cmd.Int("pages"))
 	return append(measures, open...), err
 }
 

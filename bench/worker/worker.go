@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"gonum.org/v1/gonum/stat"
 
 	"hone/bench/measure"
@@ -53,7 +53,7 @@ They use the package openai against a mock on this machine, which answers after 
 			&cli.StringSliceFlag{
 				Name:  "part",
 				Usage: "pictures or api; repeatable",
-				Value: cli.NewStringSlice("pictures", "api"),
+				Value: []string{"pictures", "api"},
 			},
 			&cli.IntFlag{Name: "samples", Usage: "samples per run of the part api", Value: 2000},
 			&cli.IntFlag{Name: "turns", Usage: "number of alternating runs", Value: 5},
@@ -70,11 +70,11 @@ They use the package openai against a mock on this machine, which answers after 
 			},
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table or json", Value: "table"},
 		},
-		Action: func(c *cli.Context) error {
-			if out := c.String("output"); out != "table" && out != "json" {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if out := cmd.String("output"); out != "table" && out != "json" {
 				return fmt.Errorf("--output %q: table or json", out)
 			}
-			if c.Int("turns") < measure.OrQuick(2, 1) || c.Int("batches") < 2 {
+			if cmd.Int("turns") < measure.OrQuick(2, 1) || cmd.Int("batches") < 2 {
 				return errors.New(
 					"--turns and --batches must be at least 2, for a confidence interval and a gap between calls")
 			}
@@ -85,20 +85,20 @@ They use the package openai against a mock on this machine, which answers after 
 			}
 			defer os.RemoveAll(dir)
 
-			binary, err := testbed.Build(c.Context, c.String("hone"), dir)
+			binary, err := testbed.Build(ctx, cmd.String("hone"), dir)
 			if err != nil {
 				return err
 			}
 
 			var measures []measure.Measure
-			for i, part := range c.StringSlice("part") {
+			for i, part := range cmd.StringSlice("part") {
 				s := &workerBench{
 					dir:     filepath.Join(dir, fmt.Sprint(i)),
-					python:  c.String("python"),
+					python:  cmd.String("python"),
 					hone:    binary,
-					batches: c.Int("batches"),
-					step:    c.Duration("step"),
-					samples: c.Int("samples"),
+					batches: cmd.Int("batches"),
+					step:    cmd.Duration("step"),
+					samples: cmd.Int("samples"),
 				}
 
 				var run func(context.Context, int) ([]measure.Measure, error)
@@ -114,17 +114,17 @@ They use the package openai against a mock on this machine, which answers after 
 					return fmt.Errorf("--part %q: pictures or api", part)
 				}
 
-				if err := s.prepare(c.Context, packages); err != nil {
+				if err := s.prepare(ctx, packages); err != nil {
 					return err
 				}
-				rows, err := run(c.Context, c.Int("turns"))
+				rows, err := run(ctx, cmd.Int("turns"))
 				if err != nil {
 					return err
 				}
 				measures = append(measures, rows...)
 			}
 
-			if c.String("output") == "json" {
+			if cmd.String("output") == "json" {
 				return measure.WriteLines(os.Stdout, measures)
 			}
 			measure.WriteTable(os.Stdout, measures)

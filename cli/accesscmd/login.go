@@ -2,6 +2,7 @@ package accesscmd
 
 import (
 	"cmp"
+	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -47,12 +48,12 @@ func LogoutCommand() *cli.Command {
 		Name:        "logout",
 		Usage:       "revoke and delete the token that hone login saved",
 		Description: "Example:\n   hone logout",
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
 			text, err := os.ReadFile(api.LoginPath())
 			if err != nil {
 				return fmt.Errorf("you are not signed in: %w", err)
 			}
-			if err = api.NewWithToken("", strings.TrimSpace(string(text))).SignOut(c.Context); err != nil {
+			if err = api.NewWithToken("", strings.TrimSpace(string(text))).SignOut(ctx); err != nil {
 				err = fmt.Errorf("the token could not be revoked, so a copy works until it expires: %w", err)
 			}
 			return errors.Join(err, os.Remove(api.LoginPath()))
@@ -62,16 +63,16 @@ func LogoutCommand() *cli.Command {
 
 // login signs in by the device authorisation flow of OAuth (RFC 8628), through the server: it shows a code, and polls
 // until the user has confirmed the code in a browser.
-func login(c *cli.Context) error {
-	server := flags.Servers(c)
+func login(ctx context.Context, cmd *cli.Command) error {
+	server := flags.Servers(cmd)
 	saved, _ := api.ParseToken(api.LoginToken(server)) // without a saved token, there are no servers and pins
 	if server == "" && len(saved.Servers) == 0 {
 		return usage.Errorf("the first sign-in needs --server, and --pin unless the server has a public certificate")
 	}
 
-	if pin, err := hex.DecodeString(c.String("pin")); err == nil && len(pin) == len(api.CAPin{}) {
+	if pin, err := hex.DecodeString(cmd.String("pin")); err == nil && len(pin) == len(api.CAPin{}) {
 		saved.Pins = []api.CAPin{api.CAPin(pin)}
-	} else if c.IsSet("pin") {
+	} else if cmd.IsSet("pin") {
 		return usage.Errorf("--pin must be the 64 hexadecimal digits that hone token show prints")
 	}
 
@@ -79,7 +80,7 @@ func login(c *cli.Context) error {
 	client := api.NewWithToken(server, saved.Encode())
 	client.Token = ""
 	client.Patience = 10 * time.Second // how long a request is retried
-	flow, err := client.SignOn(c.Context, api.SignOn{})
+	flow, err := client.SignOn(ctx, api.SignOn{})
 	if err != nil {
 		return err
 	}
@@ -87,22 +88,22 @@ func login(c *cli.Context) error {
 		return fmt.Errorf("the identity provider's address %q is not a web page", flow.URL)
 	}
 
-	cmdutil.Notef(c, "confirm the code %q at this address:", flow.UserCode)
-	openBrowser(c, flow.URL)
+	cmdutil.Notef(cmd, "confirm the code %q at this address:", flow.UserCode)
+	openBrowser(ctx, cmd, flow.URL)
 
 	// Poll for the token. The loop needs no deadline, because the provider ends a flow that has expired.
 	interval := max(flow.Interval, 1)
 	for {
-		if !wait.Sleep(c.Context, time.Duration(interval)*time.Second) {
-			return c.Context.Err()
+		if !wait.Sleep(ctx, time.Duration(interval)*time.Second) {
+			return ctx.Err()
 		}
 
-		step, err := client.SignOn(c.Context, api.SignOn{Flow: flow.Flow})
+		step, err := client.SignOn(ctx, api.SignOn{Flow: flow.Flow})
 		switch {
 		case err != nil:
 			return err
 		case step.Token != "":
-			return saveLogin(c, api.NewWithToken(client.Servers.String(), step.Token))
+			return saveLogin(ctx, cmd, api.NewWithToken(client.Servers.String(), step.Token))
 		case step.SlowDown:
 			interval += 5 // RFC 8628, 3.5
 		}
@@ -111,9 +112,9 @@ func login(c *cli.Context) error {
 
 // saveLogin saves the client's token, with the nodes' addresses. Behind a proxy the token has only the proxy's address,
 // and no pins.
-func saveLogin(c *cli.Context, client *api.Client) error {
+func saveLogin(ctx context.Context, cmd *cli.Command, client *api.Client) error {
 	token, parseErr := api.ParseToken(client.Token)
-	cluster, err := client.GenerateToken(c.Context) // only for the cluster's addresses and pins
+	cluster, err := client.GenerateToken(ctx) // only for the cluster's addresses and pins
 	if err := cmp.Or(parseErr, err); err != nil {
 		return err
 	}
@@ -130,9 +131,10 @@ func saveLogin(c *cli.Context, client *api.Client) error {
 		return err
 	}
 
-	cmdutil.Notef(c, "signed in: commands use %s until hone logout; the token is in %s", configured[0], api.LoginPath())
+	cmdutil.Notef(cmd, "signed in: commands use %s until hone logout; the token is in %s",
+		configured[0], api.LoginPath())
 	if envToken, _ := api.EnvToken(); envToken != "" {
-		cmdutil.Notef(c, "unset HONE_TOKEN and HONE_TOKEN_FILE, which take precedence")
+		cmdutil.Notef(cmd, "unset HONE_TOKEN and HONE_TOKEN_FILE, which take precedence")
 	}
 	return nil
 }

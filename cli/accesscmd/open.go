@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -47,14 +47,14 @@ Examples:
 }
 
 // open shows a page of the web UI in a browser: directly, through a sign-in code, or through a local proxy as well.
-func open(c *cli.Context) error {
-	if c.NArg() > 1 {
+func open(ctx context.Context, cmd *cli.Command) error {
+	if cmd.NArg() > 1 {
 		return usage.Errorf("open takes at most one PATH, such as campaigns/loop")
 	}
 
-	page := "/" + strings.TrimLeft(c.Args().First(), "/")
-	client := cmdutil.NewClient(c)
-	identity, err := client.Whoami(c.Context)
+	page := "/" + strings.TrimLeft(cmd.Args().First(), "/")
+	client := cmdutil.NewClient(cmd)
+	identity, err := client.Whoami(ctx)
 	if err != nil {
 		return err
 	}
@@ -64,25 +64,25 @@ func open(c *cli.Context) error {
 	// A server without authentication needs no sign-in. It treats every caller as an operator without a name, whereas a
 	// secure server gives a caller without a token the role "anyone".
 	if identity.Name == "" && identity.Role != api.RoleAnyone {
-		openBrowser(c, server+page)
+		openBrowser(ctx, cmd, server+page)
 		return nil
 	}
 
-	code, err := client.SignInCode(c.Context)
+	code, err := client.SignInCode(ctx)
 	if err != nil {
 		return err
 	}
 
 	// The code is in the URL's fragment, which browsers do not include in requests.
 	login := "/login?" + url.Values{"next": {page}}.Encode() + "#" + code.Code
-	if client.TLSConfig() == nil || hasPublicCertificate(c.Context, server) {
-		openBrowser(c, server+login)
+	if client.TLSConfig() == nil || hasPublicCertificate(ctx, server) {
+		openBrowser(ctx, cmd, server+login)
 		return nil
 	}
 
 	// The browser would reject the cluster's certificate, so it connects through a proxy on this machine.
 	listener, err := new(net.ListenConfig).
-		Listen(c.Context, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Int("port"))))
+		Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(cmd.Int("port"))))
 	if err != nil {
 		return fmt.Errorf("--port: %w", err)
 	}
@@ -92,10 +92,10 @@ func open(c *cli.Context) error {
 	}
 
 	forwarder := &http.Server{Handler: newForwarder(client), ReadHeaderTimeout: 10 * time.Second}
-	defer context.AfterFunc(c.Context, func() { _ = forwarder.Close() })() // open pages just lose their connection
+	defer context.AfterFunc(ctx, func() { _ = forwarder.Close() })() // open pages just lose their connection
 
-	cmdutil.Notef(c, "forwarding to %s as %s until you press Ctrl-C", client.Servers, identity.Name)
-	openBrowser(c, "http://"+listener.Addr().String()+login)
+	cmdutil.Notef(cmd, "forwarding to %s as %s until you press Ctrl-C", client.Servers, identity.Name)
+	openBrowser(ctx, cmd, "http://"+listener.Addr().String()+login)
 	if err := forwarder.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("forward: %w", err)
 	}
@@ -115,9 +115,9 @@ func hasPublicCertificate(ctx context.Context, server string) bool {
 }
 
 // openBrowser prints an address, and opens it if there is a browser.
-func openBrowser(c *cli.Context, address string) {
-	fmt.Fprintln(c.App.Writer, address)
-	if c.Bool("no-browser") {
+func openBrowser(ctx context.Context, cmd *cli.Command, address string) {
+	fmt.Fprintln(cmd.Writer, address)
+	if cmd.Bool("no-browser") {
 		return
 	}
 
@@ -129,9 +129,9 @@ func openBrowser(c *cli.Context, address string) {
 		opener = []string{"rundll32", "url.dll,FileProtocolHandler"}
 	}
 
-	browser := child.Command(context.WithoutCancel(c.Context), opener[0], append(opener[1:], address)...)
+	browser := child.Command(context.WithoutCancel(ctx), opener[0], append(opener[1:], address)...)
 	if err := browser.Start(); err != nil {
-		cmdutil.Notef(c, "no browser was started (%v); open the address yourself", err)
+		cmdutil.Notef(cmd, "no browser was started (%v); open the address yourself", err)
 		return
 	}
 	go func() { _ = browser.Wait() }() // the address is printed in any case

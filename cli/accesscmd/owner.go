@@ -1,11 +1,12 @@
 package accesscmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -23,7 +24,7 @@ func OwnerCommand() *cli.Command {
 		Description: `A token that was created with --owner may change only what belongs to its owners. A resource belongs
 to the owner that its document names, or else to the owner of the token that created it. The name
 of a worker or gate machine belongs to the token that first connected with it.`,
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:        "list",
 				Usage:       "list the resources that have an owner",
@@ -46,9 +47,9 @@ Examples:
 	}
 }
 
-func listOwners(c *cli.Context) error {
-	owners, err := cmdutil.NewClient(c).Owners(c.Context)
-	return cmdutil.ShowResult(c, api.OwnershipList{Owners: cmdutil.OrEmpty(owners)},
+func listOwners(ctx context.Context, cmd *cli.Command) error {
+	owners, err := cmdutil.NewClient(cmd).Owners(ctx)
+	return cmdutil.ShowResult(cmd, api.OwnershipList{Owners: cmdutil.OrEmpty(owners)},
 		err, func(w io.Writer, list *api.OwnershipList) {
 			cmdutil.WriteList(w, []string{"KIND", "NAME", "OWNER"}, list.Owners, func(o api.Ownership) []string {
 				return []string{o.Kind, o.Name, o.Owner}
@@ -56,18 +57,18 @@ func listOwners(c *cli.Context) error {
 		})
 }
 
-func setOwner(c *cli.Context) error {
-	args := c.Args().Slice()
+func setOwner(ctx context.Context, cmd *cli.Command) error {
+	args := cmd.Args().Slice()
 	if len(args) != 3 || !slices.Contains(resourceKinds, args[0]) {
 		return usage.Errorf("owner set takes KIND NAME OWNER, where KIND is one of %s", humanize.List(resourceKinds))
 	}
 
 	ownership := api.Ownership{Kind: args[0], Name: args[1], Owner: args[2]}
-	if err := cmdutil.NewClient(c).SetOwner(c.Context, ownership); err != nil {
+	if err := cmdutil.NewClient(cmd).SetOwner(ctx, ownership); err != nil {
 		return err
 	}
 
-	return cmdutil.Show(c, ownership, func(w io.Writer) {
+	return cmdutil.Show(cmd, ownership, func(w io.Writer) {
 		if ownership.Owner == "" {
 			fmt.Fprintf(w, "%s %s has no owner\n", ownership.Kind, ownership.Name)
 		} else {

@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"context"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -13,7 +14,7 @@ import (
 	"time"
 
 	"github.com/goccy/go-yaml"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -37,7 +38,7 @@ func TokenCommand() *cli.Command {
 		Description: `A token is one string with the nodes' addresses, the pin of their CA and a secret. Clients read it
 from HONE_TOKEN, or from the file that HONE_TOKEN_FILE names. The first operator's token is in
 operator.token, in the first node's --data.`,
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:      "create",
 				Usage:     "create a token and print it, once",
@@ -115,16 +116,16 @@ Example:
 	}
 }
 
-func createToken(c *cli.Context, name string) (err error) {
-	request := api.NewToken{Name: name, Role: api.Role(c.String("role")), Owners: c.StringSlice("owner")}
+func createToken(ctx context.Context, cmd *cli.Command, name string) (err error) {
+	request := api.NewToken{Name: name, Role: api.Role(cmd.String("role")), Owners: cmd.StringSlice("owner")}
 	if !slices.Contains(api.Roles(), request.Role) {
 		return usage.Errorf("--role must be one of %s", access.JoinRoles(api.Roles(), ", "))
 	}
-	request.Expires, err = expiry(c.String("expires"), request.Role)
+	request.Expires, err = expiry(cmd.String("expires"), request.Role)
 	if err != nil {
 		return err
 	}
-	return issueToken(c, cmdutil.NewClient(c), request)
+	return issueToken(ctx, cmd, cmdutil.NewClient(cmd), request)
 }
 
 // expiry converts --expires to a timestamp, or "" for never. Without the flag, only a node's token expires.
@@ -160,8 +161,8 @@ type issuedToken struct {
 }
 
 // issueToken generates a token, registers or saves its hashes, and prints it.
-func issueToken(c *cli.Context, client *api.Client, request api.NewToken) error {
-	token, err := client.GenerateToken(c.Context)
+func issueToken(ctx context.Context, cmd *cli.Command, client *api.Client, request api.NewToken) error {
+	token, err := client.GenerateToken(ctx)
 	if err != nil {
 		return err
 	}
@@ -173,15 +174,16 @@ func issueToken(c *cli.Context, client *api.Client, request api.NewToken) error 
 	request.Hash = hex.EncodeToString(hash[:])
 	request.ReadOnlyHash = hex.EncodeToString(readOnly[:])
 
-	if path := c.String("save"); path != "" {
+	if path := cmd.String("save"); path != "" {
 		err = appendHashes(path, request)
 	} else {
-		_, err = client.CreateTokens(c.Context, request)
+		_, err = client.CreateTokens(ctx, request)
 	}
 	if err != nil {
 		return err
 	}
-	return cmdutil.Show(c, issuedToken{request, token.Encode()}, func(w io.Writer) { fmt.Fprintln(w, token.Encode()) })
+	return cmdutil.Show(cmd, issuedToken{request, token.Encode()},
+		func(w io.Writer) { fmt.Fprintln(w, token.Encode()) })
 }
 
 // appendHashes appends a token's hashes to a YAML list.
@@ -198,8 +200,8 @@ func appendHashes(path string, t api.NewToken) error {
 	return errors.Join(err, file.Close())
 }
 
-func applyTokens(c *cli.Context, path string) error {
-	text, err := cmdutil.ReadDocument(c, path)
+func applyTokens(ctx context.Context, cmd *cli.Command, path string) error {
+	text, err := cmdutil.ReadDocument(cmd, path)
 	if err != nil {
 		return err
 	}
@@ -217,13 +219,13 @@ func applyTokens(c *cli.Context, path string) error {
 		}
 	}
 
-	registered, err := cmdutil.NewClient(c).CreateTokens(c.Context, tokens...)
-	return showTokens(c, registered, err)
+	registered, err := cmdutil.NewClient(cmd).CreateTokens(ctx, tokens...)
+	return showTokens(cmd, registered, err)
 }
 
 // recoverToken issues an operator's token. It authenticates with a recovery token, which it derives from the CA's key.
-func recoverToken(c *cli.Context) error {
-	authority, err := ca.Load(ca.Path(c.String("data")))
+func recoverToken(ctx context.Context, cmd *cli.Command) error {
+	authority, err := ca.Load(ca.Path(cmd.String("data")))
 	if err != nil {
 		return &loop.Error{
 			Field:   "--data",
@@ -236,24 +238,24 @@ func recoverToken(c *cli.Context) error {
 	recovery := authority.Token(access.RecoveryToken)
 	recovery.Pins = authority.Pins()
 	recovery.Servers = []string{"https://127.0.0.1:7070"}
-	text, _ := os.ReadFile(filepath.Join(c.String("data"), "operator.token")) // it is only a hint of the addresses
+	text, _ := os.ReadFile(filepath.Join(cmd.String("data"), "operator.token")) // it is only a hint of the addresses
 	if operatorToken, err := api.ParseToken(string(text)); err == nil {
 		recovery.Servers = operatorToken.Servers
 	}
 
-	return issueToken(c, api.NewWithToken(flags.Servers(c), recovery.Encode()), api.NewToken{
+	return issueToken(ctx, cmd, api.NewWithToken(flags.Servers(cmd), recovery.Encode()), api.NewToken{
 		Name: "operator",
 		Role: api.RoleOperator,
 	})
 }
 
-func listTokens(c *cli.Context) error {
-	tokens, err := cmdutil.NewClient(c).Tokens(c.Context)
-	tokens = slices.DeleteFunc(tokens, func(t api.TokenInfo) bool { return t.State != "active" && !c.Bool("all") })
-	return showTokens(c, tokens, err)
+func listTokens(ctx context.Context, cmd *cli.Command) error {
+	tokens, err := cmdutil.NewClient(cmd).Tokens(ctx)
+	tokens = slices.DeleteFunc(tokens, func(t api.TokenInfo) bool { return t.State != "active" && !cmd.Bool("all") })
+	return showTokens(cmd, tokens, err)
 }
 
-func revokeToken(c *cli.Context, nameOrID string) error {
+func revokeToken(ctx context.Context, cmd *cli.Command, nameOrID string) error {
 	if api.IsToken(nameOrID) { // a leaked token, which must not enter a URL
 		token, err := api.ParseToken(nameOrID)
 		if err != nil {
@@ -261,13 +263,13 @@ func revokeToken(c *cli.Context, nameOrID string) error {
 		}
 		nameOrID = token.ID
 	}
-	revoked, err := cmdutil.NewClient(c).RevokeToken(c.Context, nameOrID, api.Steer{Reason: c.String("reason")})
-	return showTokens(c, revoked, err)
+	revoked, err := cmdutil.NewClient(cmd).RevokeToken(ctx, nameOrID, api.Steer{Reason: cmd.String("reason")})
+	return showTokens(cmd, revoked, err)
 }
 
 // showTokens prints the result of a request for tokens, or returns err if that request failed.
-func showTokens(c *cli.Context, tokens []api.TokenInfo, err error) error {
-	return cmdutil.ShowResult(c, api.TokenList{Tokens: cmdutil.OrEmpty(tokens)},
+func showTokens(cmd *cli.Command, tokens []api.TokenInfo, err error) error {
+	return cmdutil.ShowResult(cmd, api.TokenList{Tokens: cmdutil.OrEmpty(tokens)},
 		err, func(w io.Writer, list *api.TokenList) { WriteTokens(w, list.Tokens) })
 }
 
@@ -279,9 +281,9 @@ func WriteTokens(w io.Writer, tokens []api.TokenInfo) {
 		})
 }
 
-func showToken(c *cli.Context) error {
-	client := cmdutil.NewClient(c)
-	identity, err := client.Whoami(c.Context)
+func showToken(ctx context.Context, cmd *cli.Command) error {
+	client := cmdutil.NewClient(cmd)
+	identity, err := client.Whoami(ctx)
 	if err != nil {
 		return err
 	}
@@ -291,7 +293,7 @@ func showToken(c *cli.Context) error {
 		pin = hex.EncodeToString(token.Pins[0][:])
 	}
 
-	return cmdutil.Show(c, identity, func(w io.Writer) {
+	return cmdutil.Show(cmd, identity, func(w io.Writer) {
 		cmdutil.WriteFields(w,
 			"name", identity.Name,
 			"id", identity.TokenID,

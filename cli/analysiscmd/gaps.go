@@ -1,9 +1,10 @@
 package analysiscmd
 
 import (
+	"context"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -22,9 +23,9 @@ has the same data for every pair of levels, and hone report includes it.
 
 Example:
    hone gaps loop`,
-		Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
-			gaps, err := cmdutil.NewClient(c).Gaps(c.Context, campaign)
-			return cmdutil.ShowResult(c, gaps, err, func(w io.Writer, gaps *api.Gaps) {
+		Action: cmdutil.OnCampaign(func(ctx context.Context, cmd *cli.Command, campaign string) error {
+			gaps, err := cmdutil.NewClient(cmd).Gaps(ctx, campaign)
+			return cmdutil.ShowResult(cmd, gaps, err, func(w io.Writer, gaps *api.Gaps) {
 				cmdutil.WriteDocument(w, describe.Gaps(gaps, false /* tilted */))
 			})
 		}),

@@ -1,12 +1,13 @@
 package analysiscmd
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -47,12 +48,12 @@ Examples:
 }
 
 // runReport gathers a campaign's figures, and writes them as an HTML file, prints them as data, or both.
-func runReport(c *cli.Context, campaign string) error {
+func runReport(ctx context.Context, cmd *cli.Command, campaign string) error {
 	options := report.Options{
 		Campaign: campaign,
-		Control:  c.String("control"),
-		Exam:     c.String("eval-set"),
-		Price:    c.Float64("price-per-hour"),
+		Control:  cmd.String("control"),
+		Exam:     cmd.String("eval-set"),
+		Price:    cmd.Float("price-per-hour"),
 		Renders:  reuse.Renders,
 		Now:      time.Now(),
 	}
@@ -60,21 +61,22 @@ func runReport(c *cli.Context, campaign string) error {
 		return usage.Errorf("--price-per-hour %v: 0 or more", options.Price)
 	}
 
-	tableOutput := c.String("output") == cmdutil.OutputTable
-	client := cmdutil.NewClient(c)
-	if !c.IsSet("control") {
-		shown, _ := client.Campaign(c.Context, campaign) // Gather reports any error
+	tableOutput := cmd.String("output") == cmdutil.OutputTable
+	client := cmdutil.NewClient(cmd)
+	if !cmd.IsSet("control") {
+		shown, _ := client.Campaign(ctx, campaign) // Gather reports any error
 		options.Control = verdicts.ControlOf(shown.Membership)
 
 		// The data and the results of before are in the comparison, and not in its campaign.
 		if verdicts.IsBaseline(shown.Membership) && tableOutput {
 			options.Campaign = shown.Membership.Counterpart
 			options.Control = campaign
-			cmdutil.Notef(c, "%s has no report of its own, so this report compares %s with it", campaign, options.Campaign)
+			cmdutil.Notef(cmd, "%s has no report of its own, so this report compares %s with it",
+				campaign, options.Campaign)
 		}
 	}
 
-	numbers, err := report.Gather(c.Context, client, options)
+	numbers, err := report.Gather(ctx, client, options)
 	if mismatch, ok := errors.AsType[*report.Mismatch](err); ok {
 		return usage.Errorf("--control %v", mismatch)
 	}
@@ -83,25 +85,25 @@ func runReport(c *cli.Context, campaign string) error {
 	}
 
 	// The default format writes the HTML file. JSON and YAML print the data, and write the file only if --to is set.
-	if tableOutput || c.IsSet("to") {
-		if err := writeReport(c, campaign, numbers); err != nil {
+	if tableOutput || cmd.IsSet("to") {
+		if err := writeReport(ctx, cmd, campaign, numbers); err != nil {
 			return err
 		}
 	}
 	if tableOutput {
 		return nil
 	}
-	return cmdutil.Show(c, numbers, nil)
+	return cmdutil.Show(cmd, numbers, nil)
 }
 
 // writeReport writes the report to the destination given by --to.
-func writeReport(c *cli.Context, campaign string, n *report.Numbers) error {
-	path := c.String("to")
+func writeReport(ctx context.Context, cmd *cli.Command, campaign string, n *report.Numbers) error {
+	path := cmd.String("to")
 	if path == "-" {
-		return n.WriteHTML(c.App.Writer)
+		return n.WriteHTML(cmd.Writer)
 	}
 
-	if !c.IsSet("to") && isReportOfRun(c, path) {
+	if !cmd.IsSet("to") && isReportOfRun(ctx, cmd, path) {
 		dir := project.InRoot(project.ResultsDir(""))
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
@@ -111,19 +113,19 @@ func writeReport(c *cli.Context, campaign string, n *report.Numbers) error {
 	if err := report.Save(path, n); err != nil {
 		return err
 	}
-	cmdutil.Notef(c, "wrote %s", path)
+	cmdutil.Notef(cmd, "wrote %s", path)
 	return nil
 }
 
 // isReportOfRun reports whether a file of the working directory is a run's report, which the command must not replace.
 // It may renew the project's copy with the report on the latest run.
-func isReportOfRun(c *cli.Context, name string) bool {
+func isReportOfRun(ctx context.Context, cmd *cli.Command, name string) bool {
 	if !project.Exists(name) {
 		return false
 	}
 	if project.Exists(project.StateDir) {
-		isSameComparison := c.NArg() == 0 && !c.IsSet("control") && !c.IsSet("eval-set")
-		return !isSameComparison || cmdutil.LatestRun(c) == ""
+		isSameComparison := cmd.NArg() == 0 && !cmd.IsSet("control") && !cmd.IsSet("eval-set")
+		return !isSameComparison || cmdutil.LatestRun(ctx) == ""
 	}
 
 	parent, _ := filepath.Abs("..") // the file exists, and so does its folder

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -28,7 +28,7 @@ func objectiveFlags() []cli.Flag {
 	return []cli.Flag{
 		flags.StringWithDefault("objective", objectiveExcess,
 			"rank slices by `OBJECTIVE`: excess (failures beyond chance) or sliceline (the SliceLine score)"),
-		&cli.Float64Flag{
+		&cli.FloatFlag{
 			Name:  "alpha",
 			Usage: "with sliceline: weight a slice's error by `A` and its size by 1-A",
 			Value: .95,
@@ -39,16 +39,16 @@ func objectiveFlags() []cli.Flag {
 }
 
 // checkObjective rejects flags that do not apply to the chosen objective.
-func checkObjective(c *cli.Context) error {
-	switch name := c.String("objective"); name {
+func checkObjective(cmd *cli.Command) error {
+	switch name := cmd.String("objective"); name {
 	case objectiveExcess:
-		return cmdutil.RejectFlags(c,
+		return cmdutil.RejectFlags(cmd,
 			": it applies only to SliceLine's score; add --objective sliceline", "alpha", "support")
 	case objectiveSliceLine:
 		const remedy = "; leave it out, or rank by --objective excess"
 		return cmp.Or(
-			cmdutil.RejectFlags(c, ": SliceLine uses single bins only"+remedy, "runs"),
-			cmdutil.RejectFlags(c,
+			cmdutil.RejectFlags(cmd, ": SliceLine uses single bins only"+remedy, "runs"),
+			cmdutil.RejectFlags(cmd,
 				": SliceLine's score is not a significance test, and treats rows as independent"+remedy,
 				"group", "fdr", "compare"))
 	default:
@@ -58,13 +58,13 @@ func checkObjective(c *cli.Context) error {
 
 // objective returns the SliceLine parameters from the flags, for a table with that many rows. [evidence.Objective] has the
 // formula of the score. By default a slice needs 1% of the rows, and at least 32.
-func objective(c *cli.Context, rows int) evidence.Objective {
-	o := evidence.Objective{Alpha: c.Float64("alpha"), Support: max(32, rows/100), Top: c.Int("top")}
-	if c.IsSet("support") {
-		o.Support = c.Int("support")
+func objective(cmd *cli.Command, rows int) evidence.Objective {
+	o := evidence.Objective{Alpha: cmd.Float("alpha"), Support: max(32, rows/100), Top: cmd.Int("top")}
+	if cmd.IsSet("support") {
+		o.Support = cmd.Int("support")
 	}
-	if c.IsSet("order") {
-		o.Depth = c.Int("order")
+	if cmd.IsSet("order") {
+		o.Depth = cmd.Int("order")
 	}
 	return o
 }
@@ -80,12 +80,12 @@ type ScoredSlice struct {
 }
 
 // showScores prints the slices with the highest SliceLine scores, and notes about the search on stderr.
-func showScores(c *cli.Context, encoded *tablefile.Encoded, table *findings.Table) error {
+func showScores(cmd *cli.Command, encoded *tablefile.Encoded, table *findings.Table) error {
 	// A column that nearly determines the outcome (a leak) would take all the top ranks, so it is left out.
 	screened, leaks := table.Screen()
 	for _, leak := range leaks {
 		warning := findings.Warning(findings.Names(encoded.Space, leak), leak)
-		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(warning+" It is not ranked unless --factors names it."))
+		fmt.Fprintln(cmd.ErrWriter, humanize.Printable(warning+" It is not ranked unless --factors names it."))
 	}
 
 	encoded.LeftOut = append(encoded.LeftOut, screened.LeftOut...)
@@ -94,8 +94,8 @@ func showScores(c *cli.Context, encoded *tablefile.Encoded, table *findings.Tabl
 		return fmt.Errorf("no column is usable as a factor: %s", tableinput.LeftOut(encoded.LeftOut))
 	}
 
-	params := objective(c, len(rows.Error))
-	if c.IsSet("order") && params.Depth < 1 {
+	params := objective(cmd, len(rows.Error))
+	if cmd.IsSet("order") && params.Depth < 1 {
 		return usage.Errorf("--order: %d conditions: 1 or more", params.Depth)
 	}
 	best, err := rows.Best(params)
@@ -117,7 +117,7 @@ func showScores(c *cli.Context, encoded *tablefile.Encoded, table *findings.Tabl
 		}
 	}
 
-	err = cmdutil.Show(c, list, func(w io.Writer) {
+	err = cmdutil.Show(cmd, list, func(w io.Writer) {
 		if len(best) == 0 {
 			fmt.Fprintf(w, "No slice of at least %d rows has a score above 0.\n", params.Support)
 			return
@@ -134,7 +134,7 @@ func showScores(c *cli.Context, encoded *tablefile.Encoded, table *findings.Tabl
 	}
 
 	note := func(format string, args ...any) {
-		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(fmt.Sprintf(format, args...)))
+		fmt.Fprintln(cmd.ErrWriter, humanize.Printable(fmt.Sprintf(format, args...)))
 	}
 	note("%s, mean error %.4g; %s: %s.", cmdutil.CountNoun(len(rows.Error), "row"),
 		mean, cmdutil.CountNoun(len(rows.Codes), "factor"), factorNames(rows.Space))

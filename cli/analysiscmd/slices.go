@@ -1,6 +1,7 @@
 package analysiscmd
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -45,7 +46,7 @@ func SlicesCommand() *cli.Command {
 			flags.OptionalString("example", "with --compare: the `COLUMNS` that identify an example",
 				"a column that is unique for each model"),
 			flags.Int("top", search.Slices, "show the top `N` slices"),
-			&cli.Float64Flag{
+			&cli.FloatFlag{
 				Name:  "fdr",
 				Usage: "control the false discovery rate at `Q`",
 				Value: search.FalseDiscovery,
@@ -71,32 +72,32 @@ Examples:
    hone slices new.csv --compare old.csv
    hone slices benchmark.csv --compare model=small,large
    hone slices evals.parquet --error 'correct = false' --objective sliceline --alpha 0.95 --support 100 --top 10`,
-		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
-			if err := checkObjective(c); err != nil {
+		Action: cmdutil.OneArg("FILE", func(ctx context.Context, cmd *cli.Command, path string) error {
+			if err := checkObjective(cmd); err != nil {
 				return err
 			}
 
-			search.Order = c.Int("order")
-			search.Slices = c.Int("top")
-			search.FalseDiscovery = c.Float64("fdr")
-			search.Runs = c.Int("runs")
-			if err := search.Validate(); err != nil && c.String("objective") != objectiveSliceLine {
+			search.Order = cmd.Int("order")
+			search.Slices = cmd.Int("top")
+			search.FalseDiscovery = cmd.Float("fdr")
+			search.Runs = cmd.Int("runs")
+			if err := search.Validate(); err != nil && cmd.String("objective") != objectiveSliceLine {
 				return tableinput.FlagError(err)
 			}
-			return searchTable(c, path, search)
+			return searchTable(ctx, cmd, path, search)
 		}),
 	}
 }
 
 // searchTable reads a table, searches it for slices and prints the result.
-func searchTable(c *cli.Context, path string, search evidence.Search) (err error) {
-	loaded, err := tableinput.Open(c, path)
+func searchTable(ctx context.Context, cmd *cli.Command, path string, search evidence.Search) (err error) {
+	loaded, err := tableinput.Open(ctx, cmd, path)
 	if err != nil {
 		return err
 	}
 	defer cleanup.Join(&err, loaded.Close)
 
-	encoded, err := encodeTable(c, loaded)
+	encoded, err := encodeTable(ctx, cmd, loaded)
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
@@ -107,19 +108,19 @@ func searchTable(c *cli.Context, path string, search evidence.Search) (err error
 		All:       encoded.All,
 		Describe:  encoded.Describe,
 		Condition: encoded.Condition,
-		Requested: func(column string) bool { return flagListsColumn(c, "factors", column) },
+		Requested: func(column string) bool { return flagListsColumn(cmd, "factors", column) },
 	}
 
 	if len(encoded.Codes) == 0 { // Codes has one column for each factor
 		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(encoded.LeftOut))
 	}
 
-	tableinput.AnnounceStep(c.App.ErrWriter, len(encoded.Error), "looking for slices")
+	tableinput.AnnounceStep(cmd.ErrWriter, len(encoded.Error), "looking for slices")
 	var result findings.Result
 	switch {
-	case c.String("objective") == objectiveSliceLine:
-		return showScores(c, encoded, table)
-	case c.String("compare") != "":
+	case cmd.String("objective") == objectiveSliceLine:
+		return showScores(cmd, encoded, table)
+	case cmd.String("compare") != "":
 		result, err = findings.Compare(table, encoded.Baseline, search)
 	default:
 		result, err = findings.Search(table, search)
@@ -127,44 +128,46 @@ func searchTable(c *cli.Context, path string, search evidence.Search) (err error
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
-	return showSlices(c, encoded, &result, search)
+	return showSlices(ctx, cmd, encoded, &result, search)
 }
 
 // encodeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one. Here a
 // row's "error" is how wrong the model was on it: 0 or 1, or a loss.
-func encodeTable(c *cli.Context, table *tablefile.LoadedTable) (encoded *tablefile.Encoded, err error) {
-	selection := tableinput.Selection(c)
-	selection.Error, err = errorExpression(c, table)
+func encodeTable(
+	ctx context.Context, cmd *cli.Command, table *tablefile.LoadedTable,
+) (encoded *tablefile.Encoded, err error) {
+	selection := tableinput.Selection(cmd)
+	selection.Error, err = errorExpression(ctx, cmd, table)
 	if err != nil {
 		return nil, err
 	}
 
-	if c.String("compare") != "" {
-		if err := pairRows(c, table, selection.Error); err != nil {
+	if cmd.String("compare") != "" {
+		if err := pairRows(ctx, cmd, table, selection.Error); err != nil {
 			return nil, err
 		}
-	} else if c.IsSet("example") {
+	} else if cmd.IsSet("example") {
 		return nil, usage.Errorf(
 			"--example names the columns by which --compare pairs rows; add --compare, or use --group")
 	}
 
 	// Search adds factors for missing values, and AutoGroup groups the rows by an identifier that repeats. Both serve
 	// the significance tests, which SliceLine does not run.
-	selection.Search = c.String("objective") != objectiveSliceLine
+	selection.Search = cmd.String("objective") != objectiveSliceLine
 	selection.AutoGroup = selection.Search
-	return table.Encode(c.Context, selection)
+	return table.Encode(ctx, selection)
 }
 
 // errorExpression returns the --error expression, or else one derived from the table's column "correct".
-func errorExpression(c *cli.Context, table *tablefile.LoadedTable) (string, error) {
-	if given := c.String("error"); given != "" {
+func errorExpression(ctx context.Context, cmd *cli.Command, table *tablefile.LoadedTable) (string, error) {
+	if given := cmd.String("error"); given != "" {
 		return given, nil
 	}
 
 	names := lists.Map(table.Columns, func(c tablefile.Column) string { return c.Name })
 	hint := ""
 	if i := spec.Alike("correct", names); i >= 0 { // ignores case and punctuation
-		expression, invalid, err := table.FailureExpression(c.Context, names[i])
+		expression, invalid, err := table.FailureExpression(ctx, names[i])
 		if expression != "" || err != nil {
 			return expression, err
 		}
@@ -177,13 +180,13 @@ func errorExpression(c *cli.Context, table *tablefile.LoadedTable) (string, erro
 	// Without a usable column "correct", fail, but suggest an expression if another column looks like a verdict.
 	for _, name := range names {
 		if hint == "" && verdictName.MatchString(name) {
-			if expression, _, err := table.FailureExpression(c.Context, name); expression != "" && err == nil {
+			if expression, _, err := table.FailureExpression(ctx, name); expression != "" && err == nil {
 				hint = "; try --error " + humanize.ShellQuote(expression)
 			}
 		}
 	}
 	return "", usage.Errorf("%s needs --error, an expression over the columns %s%s",
-		c.Command.HelpName, humanize.List(tablefile.QuoteNames(names)), hint)
+		cmd.FullName(), humanize.List(tablefile.QuoteNames(names)), hint)
 }
 
 // verdictName matches the names that evaluation tools give to a column that says whether the model was right.
@@ -196,20 +199,20 @@ var twoModels = regexp.MustCompile(`^([^=]+)=([^,']+),([^,']+)$`)
 // pairRows pairs the table's rows with those of the baseline that --compare names.
 // Its value is tried as a table's file or glob, then as COLUMN=BASELINE,MODEL, and otherwise is taken for an SQL
 // expression for the baseline's error. errorExpr is the expression for the model's error.
-func pairRows(c *cli.Context, table *tablefile.LoadedTable, errorExpr string) (err error) {
-	argument := c.String("compare")
-	baseline := tablefile.Baseline{Error: argument, Example: cmdutil.SplitList(c.String("example"))}
+func pairRows(ctx context.Context, cmd *cli.Command, table *tablefile.LoadedTable, errorExpr string) (err error) {
+	argument := cmd.String("compare")
+	baseline := tablefile.Baseline{Error: argument, Example: cmdutil.SplitList(cmd.String("example"))}
 	files, _ := filepath.Glob(argument) // an SQL expression need not be a valid glob
 	_, statErr := os.Stat(argument)
 	isTable := statErr == nil || len(files) > 0 || tableName.MatchString(argument)
 
 	if isTable {
-		baseline.Table, err = tableinput.Open(c, argument)
+		baseline.Table, err = tableinput.Open(ctx, cmd, argument)
 		if err != nil {
 			return err
 		}
 		defer cleanup.Join(&err, baseline.Table.Close)
-		baseline.Error, err = errorExpression(c, baseline.Table)
+		baseline.Error, err = errorExpression(ctx, cmd, baseline.Table)
 		if err != nil {
 			return err
 		}
@@ -220,9 +223,9 @@ func pairRows(c *cli.Context, table *tablefile.LoadedTable, errorExpr string) (e
 		baseline.Error = errorExpr
 	}
 
-	note, err := table.Pair(c.Context, baseline)
+	note, err := table.Pair(ctx, baseline)
 	if note != "" {
-		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
+		fmt.Fprintln(cmd.ErrWriter, humanize.Printable(note))
 	}
 	return err
 }
@@ -231,8 +234,8 @@ func pairRows(c *cli.Context, table *tablefile.LoadedTable, errorExpr string) (e
 var tableName = regexp.MustCompile(`(?i)\.(csv|tsv|parquet|jsonl?|ndjson|xlsx|arrow|feather)(\.gz|\.zst)?$`)
 
 // flagListsColumn reports whether the comma-separated value of a flag has the column, ignoring case.
-func flagListsColumn(c *cli.Context, flag, column string) bool {
-	return slices.ContainsFunc(cmdutil.SplitList(c.String(flag)), func(name string) bool {
+func flagListsColumn(cmd *cli.Command, flag, column string) bool {
+	return slices.ContainsFunc(cmdutil.SplitList(cmd.String(flag)), func(name string) bool {
 		return strings.EqualFold(name, column)
 	})
 }

@@ -1,12 +1,13 @@
 package analysiscmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/dataio/findings"
@@ -56,11 +57,13 @@ type baselineJSON struct {
 const examplesShown = 3
 
 // showSlices prints the findings, and the notes on stderr.
-func showSlices(c *cli.Context, encoded *tablefile.Encoded, result *findings.Result, search evidence.Search) error {
+func showSlices(
+	ctx context.Context, cmd *cli.Command, encoded *tablefile.Encoded, result *findings.Result, search evidence.Search,
+) error {
 	list := []sliceJSON{}
 	for _, finding := range slices.Concat(result.Findings, result.Uncertain) {
 		// The examples are rows that fail or, for a finding about unknown errors, rows whose error is unknown.
-		examples, err := encoded.Examples(c.Context, finding.SQL, finding.Kind == findings.Unknown, examplesShown)
+		examples, err := encoded.Examples(ctx, finding.SQL, finding.Kind == findings.Unknown, examplesShown)
 		if err != nil {
 			return err
 		}
@@ -92,17 +95,17 @@ func showSlices(c *cli.Context, encoded *tablefile.Encoded, result *findings.Res
 
 	// The search has left out columns of its own. Report them with those that the encoding left out.
 	encoded.LeftOut = append(encoded.LeftOut, result.LeftOut...)
-	err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, encoded, result, list) })
+	err := cmdutil.Show(cmd, list, func(w io.Writer) { writeSlices(w, encoded, result, list) })
 	if err != nil {
 		return err
 	}
 
 	// The JSON list has no place for the overall result of a comparison with a baseline, so that becomes a note.
 	lines := notes(encoded, result, search)
-	if result.Comparison != nil && c.String("output") == "json" {
+	if result.Comparison != nil && cmd.String("output") == "json" {
 		lines = slices.Insert(lines, 0, result.Overall())
 	}
-	cmdutil.WriteLines(c.App.ErrWriter, lines)
+	cmdutil.WriteLines(cmd.ErrWriter, lines)
 	return nil
 }
 

@@ -1,12 +1,13 @@
 package assetcmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -26,7 +27,7 @@ func Command() *cli.Command {
 
 Example:
    hone asset import ./models --license CC0-1.0`,
-		Subcommands: []*cli.Command{importCommand(), listCommand(), rankCommand(), withdrawCommand()},
+		Commands: []*cli.Command{importCommand(), listCommand(), rankCommand(), withdrawCommand()},
 	}
 }
 
@@ -41,34 +42,34 @@ func listCommand() *cli.Command {
 			flags.OptionalString("where", whereUsage, "all"),
 			&cli.UintFlag{Name: "limit", Value: 100, Usage: "list at most `N` assets; 0 lists all"},
 		},
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			client := cmdutil.NewClient(c)
-			status, err := client.Status(c.Context)
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			client := cmdutil.NewClient(cmd)
+			status, err := client.Status(ctx)
 			if err != nil {
 				return err
 			}
 
 			where := "true"
-			if c.IsSet("where") {
-				where = c.String("where")
+			if cmd.IsSet("where") {
+				where = cmd.String("where")
 			}
 
 			// Ask for one asset more than the limit, to learn whether there are more. A limit of 0 stays 0, which means
 			// all. The cap keeps the limit within an int.
-			limit := int(min(c.Uint("limit"), 1<<30))
+			limit := int(min(cmd.Uint("limit"), 1<<30))
 			assets := []api.CatalogueAsset{}
-			for a, err := range client.Assets(c.Context, where, limit+min(limit, 1), status.Sequence) {
+			for a, err := range client.Assets(ctx, where, limit+min(limit, 1), status.Sequence) {
 				if err != nil {
 					return err
 				}
 				if len(assets) == limit && limit > 0 {
-					defer cmdutil.Notef(c, "There are more; --limit 0 lists all.") // printed after the table
+					defer cmdutil.Notef(cmd, "There are more; --limit 0 lists all.") // printed after the table
 					break
 				}
 				a.Fingerprint = nil
 				assets = append(assets, a)
 			}
-			return cmdutil.Show(c, assets, func(w io.Writer) { writeAssets(w, assets) })
+			return cmdutil.Show(cmd, assets, func(w io.Writer) { writeAssets(w, assets) })
 		}),
 	}
 }
@@ -113,27 +114,27 @@ Examples:
 			flags.Bool("delete", "also delete the assets' files and thumbnails; needs --reason"),
 			flags.Bool("dry-run", "only name the samples"),
 		),
-		Action: func(c *cli.Context) error {
-			if c.IsSet("where") == (c.NArg() > 0) { // both or neither
-				return cmdutil.Misusef(c, "needs either names or --where")
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if cmd.IsSet("where") == (cmd.NArg() > 0) { // both or neither
+				return cmdutil.Misusef(cmd, "needs either names or --where")
 			}
 
-			client, progress := cmdutil.OperationClient(c)
-			digests, err := selectedDigests(c, client)
+			client, progress := cmdutil.OperationClient(cmd)
+			digests, err := selectedDigests(ctx, cmd, client)
 			if err != nil {
 				return err
 			}
-			defer progress.Close()
+			defer progress.Close(ctx)
 
 			request := api.WithdrawAssets{
 				Digests: digests,
-				Samples: c.Bool("samples"),
-				Delete:  c.Bool("delete"),
-				DryRun:  c.Bool("dry-run"),
-				Steer:   cmdutil.AuditInfo(c),
+				Samples: cmd.Bool("samples"),
+				Delete:  cmd.Bool("delete"),
+				DryRun:  cmd.Bool("dry-run"),
+				Steer:   cmdutil.AuditInfo(cmd),
 			}
-			out, err := client.WithdrawAssets(c.Context, request)
-			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.AssetsWithdrawn) {
+			out, err := client.WithdrawAssets(ctx, request)
+			return cmdutil.ShowResult(cmd, out, err, func(w io.Writer, out *api.AssetsWithdrawn) {
 				writeWithdrawn(w, &request, out)
 			})
 		},
@@ -141,20 +142,20 @@ Examples:
 }
 
 // selectedDigests returns the digests of the assets that the arguments or --where select.
-func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest, err error) {
-	status, err := client.Status(c.Context)
+func selectedDigests(ctx context.Context, cmd *cli.Command, client *api.Client) (digests []loop.Digest, err error) {
+	status, err := client.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
 
 	// missing has the arguments that no asset has matched so far.
-	missing := lists.Set(c.Args().Slice())
-	where := c.String("where")
+	missing := lists.Set(cmd.Args().Slice())
+	where := cmd.String("where")
 	if len(missing) > 0 {
-		where = queries.Text("isNamed", c.Args().Slice()) // SQL: the name or the digest is among the arguments
+		where = queries.Text("isNamed", cmd.Args().Slice()) // SQL: the name or the digest is among the arguments
 	}
 
-	for a, err := range api.QueryRows[loop.Asset](c.Context, client, queries.Text("assets", where), status.Sequence) {
+	for a, err := range api.QueryRows[loop.Asset](ctx, client, queries.Text("assets", where), status.Sequence) {
 		if err != nil {
 			return nil, err
 		}

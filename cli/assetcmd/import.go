@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -63,7 +63,7 @@ Examples:
 			flags.StringWithDefault("extent", "0.001..1000",
 				"reject models whose longest side is outside this `RANGE` of metres"),
 			flags.Bool("keep-similar", "accept near duplicates of images and texts"),
-			&cli.Float64Flag{Name: "max-size", Value: 8, Usage: "give up a download after `GIB`"},
+			&cli.FloatFlag{Name: "max-size", Value: 8, Usage: "give up a download after `GIB`"},
 			flags.Duration("timeout", 30*time.Minute, "give up a download after `TIME`"),
 			flags.Bool("dry-run", "check the assets, and import nothing"),
 		},
@@ -72,24 +72,24 @@ Examples:
 }
 
 // importOptions validates the flags, and converts them to the importer's options.
-func importOptions(c *cli.Context) (*importer.Options, error) {
+func importOptions(cmd *cli.Command) (*importer.Options, error) {
 	o := &importer.Options{
-		Client:      cmdutil.RetryingClient(c),
-		Allowed:     cmdutil.SplitList(c.String("allow-license")),
-		KeepSimilar: c.Bool("keep-similar"),
-		DryRun:      c.Bool("dry-run"),
+		Client:      cmdutil.RetryingClient(cmd),
+		Allowed:     cmdutil.SplitList(cmd.String("allow-license")),
+		KeepSimilar: cmd.Bool("keep-similar"),
+		DryRun:      cmd.Bool("dry-run"),
 		Defaults: loop.Asset{
-			Name:        c.String("prefix"),
-			Kind:        c.String("kind"),
-			Tags:        c.StringSlice("tag"),
+			Name:        cmd.String("prefix"),
+			Kind:        cmd.String("kind"),
+			Tags:        cmd.StringSlice("tag"),
 			Attributes:  map[string]string{},
-			Source:      c.String("source"),
-			License:     c.String("license"),
-			Attribution: c.String("attribution"),
+			Source:      cmd.String("source"),
+			License:     cmd.String("license"),
+			Attribution: cmd.String("attribution"),
 		},
 	}
 
-	for _, pair := range c.StringSlice("attribute") {
+	for _, pair := range cmd.StringSlice("attribute") {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok || name == "" {
 			return nil, usage.Errorf("--attribute is NAME=VALUE, not %q", pair)
@@ -97,24 +97,24 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 		o.Defaults.Attributes[name] = value
 	}
 
-	low, high, _ := strings.Cut(c.String("extent"), "..")
+	low, high, _ := strings.Cut(cmd.String("extent"), "..")
 	var lowErr, highErr error
 	o.MinExtent, lowErr = strconv.ParseFloat(low, 64)
 	o.MaxExtent, highErr = strconv.ParseFloat(high, 64)
-	maxGiB := c.Float64("max-size")
+	maxGiB := cmd.Float("max-size")
 
 	// The comparisons of floats are negated so that they also reject NaN.
 	switch {
 	case lowErr != nil || highErr != nil || !(o.MinExtent <= o.MaxExtent):
-		return nil, usage.Errorf("--extent is LOW..HIGH in metres, such as 0.01..5, not %q", c.String("extent"))
-	case c.IsSet("kind") && !slices.Contains(loop.AssetKinds, o.Defaults.Kind):
+		return nil, usage.Errorf("--extent is LOW..HIGH in metres, such as 0.01..5, not %q", cmd.String("extent"))
+	case cmd.IsSet("kind") && !slices.Contains(loop.AssetKinds, o.Defaults.Kind):
 		return nil, usage.Errorf("--kind is one of %s, not %q", humanize.List(loop.AssetKinds), o.Defaults.Kind)
-	case !(maxGiB > 0 && maxGiB <= loop.MaxAssetBytes>>30) || c.Duration("timeout") <= 0:
+	case !(maxGiB > 0 && maxGiB <= loop.MaxAssetBytes>>30) || cmd.Duration("timeout") <= 0:
 		return nil, usage.Errorf("--max-size is above 0 and at most %d, and --timeout more than 0s",
 			loop.MaxAssetBytes>>30)
 	}
 
-	if c.IsSet("license") {
+	if cmd.IsSet("license") {
 		if _, err := license.Normalise(o.Defaults.License); err != nil {
 			return nil, err
 		}
@@ -129,7 +129,7 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 		Client:   http.DefaultClient,
 		Dir:      filepath.Join(cacheDir, "hone", "downloads"),
 		MaxBytes: int64(maxGiB * (1 << 30)),
-		Timeout:  c.Duration("timeout"),
+		Timeout:  cmd.Duration("timeout"),
 		Stall:    30 * time.Second,
 		Backoff:  time.Second,
 	}
@@ -138,8 +138,8 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 
 // runImport imports the items at a path, and prints the result. It exits with 1 if an item was rejected for any other
 // reason than being a duplicate.
-func runImport(c *cli.Context, path string) error {
-	o, err := importOptions(c)
+func runImport(ctx context.Context, cmd *cli.Command, path string) error {
+	o, err := importOptions(cmd)
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func runImport(c *cli.Context, path string) error {
 	}
 	defer os.RemoveAll(scratch)
 
-	items, unknown, err := findItems(c, path, scratch)
+	items, unknown, err := findItems(ctx, cmd, path, scratch)
 	if err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func runImport(c *cli.Context, path string) error {
 			WithRemedy("--kind imports files of any format")
 	}
 
-	bar := cmdutil.NewProgressBar(c.App.ErrWriter, "assets", int64(len(items)))
+	bar := cmdutil.NewProgressBar(cmd.ErrWriter, "assets", int64(len(items)))
 	var received atomic.Int64
 	o.Progress = func(n int) { bar.Set(int64(n)) }
 	o.Downloader.Received = func(n int64) {
@@ -172,11 +172,11 @@ func runImport(c *cli.Context, path string) error {
 	}
 
 	log.SetOutput(io.Discard) // the FLAC library logs a request for test files for every frame at 24 kHz
-	result, err := importer.Import(c.Context, items, o)
+	result, err := importer.Import(ctx, items, o)
 	bar.Close()
 
 	if err != nil {
-		cmdutil.Notef(c, "Stopped after importing %s; the same command continues.",
+		cmdutil.Notef(cmd, "Stopped after importing %s; the same command continues.",
 			cmdutil.CountNoun(result.Imported, "asset"))
 		return err
 	}
@@ -184,10 +184,10 @@ func runImport(c *cli.Context, path string) error {
 	// A file that turned out to be part of another asset was imported with it, not skipped.
 	unknown = slices.DeleteFunc(unknown, func(name string) bool { return result.Parts[name] })
 	if len(unknown) > 0 {
-		cmdutil.Notef(c, "Skipped %s of unknown formats, such as %s; --kind imports them.",
+		cmdutil.Notef(cmd, "Skipped %s of unknown formats, such as %s; --kind imports them.",
 			cmdutil.CountNoun(len(unknown), "file"), humanize.Printable(unknown[0]))
 	}
-	if err := cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, &result, o.DryRun) }); err != nil {
+	if err := cmdutil.Show(cmd, result, func(w io.Writer) { writeResult(w, &result, o.DryRun) }); err != nil {
 		return err
 	}
 
@@ -200,7 +200,9 @@ func runImport(c *cli.Context, path string) error {
 
 // findItems lists the items at a path: a URL, a folder, an archive, a table of files, or a single file. unknown names
 // the files of a folder or archive that were skipped because of their format. It may write to the directory scratch.
-func findItems(c *cli.Context, path, scratch string) (items []source.Item, unknown []string, err error) {
+func findItems(
+	ctx context.Context, cmd *cli.Command, path, scratch string,
+) (items []source.Item, unknown []string, err error) {
 	info, err := os.Stat(path)
 	switch {
 	case strings.Contains(path, "://"): // a URL, like a single file below, is treated as a table of one row
@@ -209,20 +211,20 @@ func findItems(c *cli.Context, path, scratch string) (items []source.Item, unkno
 		return nil, nil, err
 	case info.IsDir(): // listed below, like an unpacked archive
 	case source.IsArchive(path):
-		if err := source.Unpack(c.Context, path, scratch); err != nil {
+		if err := source.Unpack(ctx, path, scratch); err != nil {
 			return nil, nil, err
 		}
 		path = scratch
 	case slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson", ".parquet", ".xlsx", ".arrow"},
 		strings.ToLower(filepath.Ext(path))):
-		items, err = ReadTable(c.Context, path, scratch)
+		items, err = ReadTable(ctx, path, scratch)
 		return items, nil, err
 	default:
 		item := source.Row(filepath.Dir(path), 1, map[string]string{"path": filepath.Base(path)})
 		return []source.Item{item}, nil, nil
 	}
 
-	return source.Folder(path, os.DirFS(path), c.IsSet("kind"))
+	return source.Folder(path, os.DirFS(path), cmd.IsSet("kind"))
 }
 
 // ReadTable returns an item for each row. It may write to the directory scratch.

@@ -1,12 +1,13 @@
 package assetcmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"math"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -59,25 +60,25 @@ samples score higher. Every asset is tested, and about one in twenty listed asse
 Example:
    hone asset rank picks`,
 		Flags: []cli.Flag{&cli.UintFlag{Name: "top", Value: 20, Usage: "show at most `N` assets in each list"}},
-		Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
-			ranking, err := rank(c, cmdutil.NewClient(c), campaign)
+		Action: cmdutil.OnCampaign(func(ctx context.Context, cmd *cli.Command, campaign string) error {
+			ranking, err := rank(ctx, cmd, cmdutil.NewClient(cmd), campaign)
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, ranking, func(w io.Writer) {
-				ranking.write(w, int(min(c.Uint("top"), math.MaxInt32)))
+			return cmdutil.Show(cmd, ranking, func(w io.Writer) {
+				ranking.write(w, int(min(cmd.Uint("top"), math.MaxInt32)))
 			})
 		}),
 	}
 }
 
 // rank tests every asset of the named campaign.
-func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
-	campaign, err := client.Campaign(c.Context, name)
+func rank(ctx context.Context, cmd *cli.Command, client *api.Client, name string) (*Ranking, error) {
+	campaign, err := client.Campaign(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	status, err := client.Status(c.Context)
+	status, err := client.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +87,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
-	space, err := cmdutil.FetchSpace(c, client, spaceName, version)
+	space, err := cmdutil.FetchSpace(ctx, cmd, client, spaceName, version)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +95,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 		return nil, usage.Errorf("the space of campaign %s draws no assets", name)
 	}
 
-	schema, err := api.Schema(c.Context, client.SQL, spaceName, status.Sequence)
+	schema, err := api.Schema(ctx, client.SQL, spaceName, status.Sequence)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	// generated the samples, and values is a query for each sample's value and expected value.
 	effects := func(campaigns, values string) (all []Effect, err error) {
 		query := queries.Text("effects", schema, campaigns, values)
-		for e, err := range api.QueryRows[Effect](c.Context, client, query, status.Sequence) {
+		for e, err := range api.QueryRows[Effect](ctx, client, query, status.Sequence) {
 			if err != nil {
 				return nil, err
 			}

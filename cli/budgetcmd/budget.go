@@ -2,6 +2,7 @@ package budgetcmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"regexp"
@@ -9,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -27,7 +28,7 @@ func BudgetCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "budget",
 		Usage: "limit and report spending by owner",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:      "set",
 				Usage:     "create or change the budget of an owner or of the installation",
@@ -82,21 +83,21 @@ func parseAmount(text string) (api.Micros, error) {
 	return 0, usage.Errorf("%q is not an amount above 0 and up to 10^12, such as 40000 or 12.50", text)
 }
 
-func setBudget(c *cli.Context, amount string) (err error) {
+func setBudget(ctx context.Context, cmd *cli.Command, amount string) (err error) {
 	terms := api.BudgetTerms{
-		Owner:    strings.TrimSpace(c.String("owner")),
-		Per:      c.String("per"),
-		Currency: c.String("currency"),
-		GPUHour:  c.Float64("gpu-hour"),
-		Resume:   c.Bool("resume"),
+		Owner:    strings.TrimSpace(cmd.String("owner")),
+		Per:      cmd.String("per"),
+		Currency: cmd.String("currency"),
+		GPUHour:  cmd.Float("gpu-hour"),
+		Resume:   cmd.Bool("resume"),
 	}
 	terms.Limit, err = parseAmount(amount)
 	if err != nil {
 		return err
 	}
 
-	client := cmdutil.NewClient(c)
-	list, err := client.Budgets(c.Context)
+	client := cmdutil.NewClient(cmd)
+	list, err := client.Budgets(ctx)
 	if err != nil {
 		return err
 	}
@@ -108,10 +109,10 @@ func setBudget(c *cli.Context, amount string) (err error) {
 			continue
 		}
 		terms.Per = cmp.Or(terms.Per, old.Per)
-		if !c.IsSet("gpu-hour") {
+		if !cmd.IsSet("gpu-hour") {
 			terms.GPUHour = old.GPUHour
 		}
-		if !c.IsSet("resume") {
+		if !cmd.IsSet("resume") {
 			terms.Resume = old.Resume
 		}
 	}
@@ -122,14 +123,14 @@ func setBudget(c *cli.Context, amount string) (err error) {
 	case terms.Currency == "":
 		return usage.Errorf("the first budget needs --currency, such as USD")
 	}
-	list, err = client.SetBudget(c.Context, api.SetBudget{BudgetTerms: terms, Steer: cmdutil.AuditInfo(c)})
-	return cmdutil.ShowResult(c, list, err, writeBudgets)
+	list, err = client.SetBudget(ctx, api.SetBudget{BudgetTerms: terms, Steer: cmdutil.AuditInfo(cmd)})
+	return cmdutil.ShowResult(cmd, list, err, writeBudgets)
 }
 
-func deleteBudget(c *cli.Context) error {
-	client := cmdutil.NewClient(c)
-	owner := c.String("owner")
-	list, err := client.Budgets(c.Context)
+func deleteBudget(ctx context.Context, cmd *cli.Command) error {
+	client := cmdutil.NewClient(cmd)
+	owner := cmd.String("owner")
+	list, err := client.Budgets(ctx)
 	if err != nil {
 		return err
 	}
@@ -137,8 +138,8 @@ func deleteBudget(c *cli.Context) error {
 		return fmt.Errorf("%s has no budget (hone budget list)", humanize.Printable(cmp.Or(owner, "the installation")))
 	}
 
-	list, err = client.DeleteBudget(c.Context, owner)
-	return cmdutil.ShowResult(c, list, err, writeBudgets)
+	list, err = client.DeleteBudget(ctx, owner)
+	return cmdutil.ShowResult(cmd, list, err, writeBudgets)
 }
 
 // formatAmount formats an amount without a currency or separators, so that a table aligns it as a number.

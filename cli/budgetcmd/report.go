@@ -2,11 +2,12 @@ package budgetcmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -30,14 +31,14 @@ their generator time.
 
 Example:
    hone budget report --period 2027 --by owner,cause`,
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			r, err := cmdutil.NewClient(c).Costs(c.Context, api.CostQuery{
-				Period:   c.String("period"),
-				By:       strings.Join(cmdutil.SplitList(c.String("by")), ","),
-				Owner:    c.String("owner"),
-				Campaign: c.String("campaign"),
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			r, err := cmdutil.NewClient(cmd).Costs(ctx, api.CostQuery{
+				Period:   cmd.String("period"),
+				By:       strings.Join(cmdutil.SplitList(cmd.String("by")), ","),
+				Owner:    cmd.String("owner"),
+				Campaign: cmd.String("campaign"),
 			})
-			return cmdutil.ShowResult(c, r, err, writeReport)
+			return cmdutil.ShowResult(cmd, r, err, writeReport)
 		}),
 	}
 }

@@ -2,6 +2,7 @@ package budgetcmd
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
@@ -10,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -23,7 +24,7 @@ func WebhookCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "webhook",
 		Usage: "announce what needs a person to a chat tool",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:      "set",
 				Usage:     "create or replace a webhook",
@@ -64,15 +65,15 @@ Example:
 	}
 }
 
-func setWebhook(c *cli.Context, name, url string) (err error) {
+func setWebhook(ctx context.Context, cmd *cli.Command, name, url string) (err error) {
 	request := api.PutWebhook{
 		URL:    url,
 		Secret: os.Getenv("HONE_WEBHOOK_SECRET"),
-		Format: c.String("format"),
-		Owner:  c.String("owner"),
+		Format: cmd.String("format"),
+		Owner:  cmd.String("owner"),
 	}
 	if request.URL == "-" {
-		text, err := cmdutil.ReadDocument(c, "-")
+		text, err := cmdutil.ReadDocument(cmd, "-")
 		if err != nil {
 			return err
 		}
@@ -91,40 +92,40 @@ func setWebhook(c *cli.Context, name, url string) (err error) {
 		output.Secret = request.Secret
 	}
 
-	output.Webhook, err = cmdutil.NewClient(c).PutWebhook(c.Context, name, request)
+	output.Webhook, err = cmdutil.NewClient(cmd).PutWebhook(ctx, name, request)
 	if err != nil {
 		return err
 	}
-	return cmdutil.Show(c, output, func(w io.Writer) {
+	return cmdutil.Show(cmd, output, func(w io.Writer) {
 		fmt.Fprintf(w, "webhook %s is set; try it: hone webhook test %[1]s\n", output.Name)
 		cmdutil.WriteOptional(w, "its signing secret, which is not shown again: %s\n", output.Secret)
 	})
 }
 
-func testWebhook(c *cli.Context, name string) error {
-	hook, err := cmdutil.NewClient(c).TestWebhook(c.Context, name)
+func testWebhook(ctx context.Context, cmd *cli.Command, name string) error {
+	hook, err := cmdutil.NewClient(cmd).TestWebhook(ctx, name)
 	if err != nil {
 		return err
 	}
 	if hook.Problem != "" {
 		return fmt.Errorf("webhook %s did not take the test message: %s", hook.Name, hook.Problem)
 	}
-	return cmdutil.Show(c, hook, func(w io.Writer) {
+	return cmdutil.Show(cmd, hook, func(w io.Writer) {
 		fmt.Fprintf(w, "webhook %s acknowledged the test message\n", hook.Name)
 	})
 }
 
-func deleteWebhook(c *cli.Context, name string) error {
-	client := cmdutil.NewClient(c)
-	list, err := client.Webhooks(c.Context)
+func deleteWebhook(ctx context.Context, cmd *cli.Command, name string) error {
+	client := cmdutil.NewClient(cmd)
+	list, err := client.Webhooks(ctx)
 	if err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(list.Webhooks, func(w api.Webhook) bool { return w.Name == name }) {
 		return fmt.Errorf("there is no webhook %q (hone webhook list)", name)
 	}
-	list, err = client.DeleteWebhook(c.Context, name)
-	return cmdutil.ShowResult(c, list, err, writeWebhooks)
+	list, err = client.DeleteWebhook(ctx, name)
+	return cmdutil.ShowResult(cmd, list, err, writeWebhooks)
 }
 
 func writeWebhooks(w io.Writer, list *api.WebhookList) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -20,11 +20,11 @@ const baselinesTimeout = 3 * time.Second
 
 // LoadBaselines queries the sizes of the baselines among some campaigns, if there are any. If the query fails, the
 // output names a baseline's data in place of the number.
-func LoadBaselines(c *cli.Context, campaigns ...api.CampaignSummary) Baselines {
-	ctx, cancel := context.WithTimeout(c.Context, baselinesTimeout)
+func LoadBaselines(ctx context.Context, cmd *cli.Command, campaigns ...api.CampaignSummary) Baselines {
+	ctx, cancel := context.WithTimeout(ctx, baselinesTimeout)
 	defer cancel()
 
-	source := verdicts.Source{Query: cmdutil.NewClient(c).SQL}
+	source := verdicts.Source{Query: cmdutil.NewClient(cmd).SQL}
 	samples, _ := source.BaselineSamples(ctx, verdicts.Baselines(campaigns)...)
 	return samples
 }

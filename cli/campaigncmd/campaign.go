@@ -2,12 +2,13 @@ package campaigncmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -22,7 +23,7 @@ func CampaignCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "campaign",
 		Usage: "create, inspect and control campaigns (requests for samples)",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:      "create",
 				Usage:     "create a campaign from a YAML or JSON file, and start it",
@@ -33,12 +34,12 @@ samples pass its gates; hone gate list shows the files that each gate requires.
 Example:
    hone campaign create examples/campaign.yaml`,
 				Flags: []cli.Flag{ForceFlag()},
-				Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
-					text, err := cmdutil.ReadDocument(c, path)
+				Action: cmdutil.OneArg("FILE", func(ctx context.Context, cmd *cli.Command, path string) error {
+					text, err := cmdutil.ReadDocument(cmd, path)
 					if err != nil {
 						return err
 					}
-					return createCampaign(c, text)
+					return createCampaign(ctx, cmd, text)
 				}),
 			},
 			{
@@ -50,24 +51,25 @@ that a gate rejected, and replaced counts the committed samples that needed more
 
 Example:
    hone campaign show loop --output json`,
-				Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
-					campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+				Action: cmdutil.OnCampaign(func(ctx context.Context, cmd *cli.Command, name string) error {
+					campaign, err := cmdutil.NewClient(cmd).Campaign(ctx, name)
 					if err != nil {
 						return err
 					}
 
-					forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, api.Ahead{})
+					forecast, err := cmdutil.NewClient(cmd).Forecast(ctx, name, api.Ahead{})
 					if err != nil { // the campaign is shown all the same, and the note follows it
-						defer cmdutil.Notef(c, "hone: no forecast: %v", err)
+						defer cmdutil.Notef(cmd, "hone: no forecast: %v", err)
 					}
 
 					shown := cmdutil.ShownCampaign{Campaign: campaign, Generators: forecast.Generators}
-					return cmdutil.Show(c, shown, func(w io.Writer) {
+					return cmdutil.Show(cmd, shown, func(w io.Writer) {
 						writeCampaign(w, &campaign)
-						writeArmData(c, w, api.CampaignSummary{Name: campaign.Name, Membership: campaign.Membership})
+						writeArmData(ctx, cmd, w,
+							api.CampaignSummary{Name: campaign.Name, Membership: campaign.Membership})
 						cmdutil.WarnOfVersions(w, forecast.Generators)
 						writeOutlook(w, &forecast)
-						writeAlerts(c.Context, w, cmdutil.NewClient(c), &campaign)
+						writeAlerts(ctx, w, cmdutil.NewClient(cmd), &campaign)
 					})
 				}),
 			},
@@ -76,10 +78,10 @@ Example:
 				Name:        "list",
 				Usage:       "list the campaigns",
 				Description: "Example:\n   hone campaign list",
-				Action: cmdutil.NoArgs(func(c *cli.Context) error {
-					list, err := cmdutil.NewClient(c).Campaigns(c.Context)
-					return cmdutil.ShowList(c, list, err, func(w io.Writer, list []api.CampaignSummary) {
-						WriteCampaigns(w, list, LoadBaselines(c, list...))
+				Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+					list, err := cmdutil.NewClient(cmd).Campaigns(ctx)
+					return cmdutil.ShowList(cmd, list, err, func(w io.Writer, list []api.CampaignSummary) {
+						WriteCampaigns(w, list, LoadBaselines(ctx, cmd, list...))
 					})
 				}),
 			},
@@ -185,9 +187,9 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 }
 
 // writeArmData prints what an arm trains on, if that is not the samples of its campaign.
-func writeArmData(c *cli.Context, w io.Writer, campaign api.CampaignSummary) {
+func writeArmData(ctx context.Context, cmd *cli.Command, w io.Writer, campaign api.CampaignSummary) {
 	if verdicts.IsPlaceholder(campaign.Membership) {
-		data, _ := LoadBaselines(c, campaign).Counts(campaign)
+		data, _ := LoadBaselines(ctx, cmd, campaign).Counts(campaign)
 		cmdutil.WriteFields(w, "the arm's samples", data)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -35,9 +35,9 @@ func controlCommand(
 Example:
    hone campaign %s loop --reason "the GPUs are needed elsewhere"`, verb),
 		Flags: cmdutil.AuditFlags(),
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			campaign, err := control(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
-			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
+		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
+			campaign, err := control(cmdutil.NewClient(cmd), ctx, name, cmdutil.AuditInfo(cmd))
+			return cmdutil.ShowResult(cmd, campaign, err, writeCampaign)
 		}),
 	}
 }
@@ -62,23 +62,23 @@ Examples:
 			flags.String("samples-per-round", "continue without a last round, with `N` training samples in each"),
 			flags.String("money", "a cost limit of `X` in total, or +X more; the campaign must have a price"),
 		),
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") && !c.IsSet("samples-per-round") {
-				return cmdutil.Misusef(c, "needs --samples, --rounds or --money, or --samples-per-round")
+		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
+			if !cmd.IsSet("samples") && !cmd.IsSet("rounds") && !cmd.IsSet("money") && !cmd.IsSet("samples-per-round") {
+				return cmdutil.Misusef(cmd, "needs --samples, --rounds or --money, or --samples-per-round")
 			}
 
-			campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+			campaign, err := cmdutil.NewClient(cmd).Campaign(ctx, name)
 			if err != nil {
 				return err
 			}
 
 			// Send absolute values with the expected version, which makes a retry idempotent.
-			request := api.Extend{Steer: cmdutil.AuditInfo(c), Version: campaign.Version}
-			if err := setSize(c, &campaign, &request); err != nil {
+			request := api.Extend{Steer: cmdutil.AuditInfo(cmd), Version: campaign.Version}
+			if err := setSize(cmd, &campaign, &request); err != nil {
 				return err
 			}
 
-			if text := c.String("money"); text != "" {
+			if text := cmd.String("money"); text != "" {
 				money, err := strconv.ParseFloat(text, 64)
 				if strings.HasPrefix(text, "+") {
 					money += campaign.Money
@@ -88,42 +88,42 @@ Examples:
 				}
 
 				request.Money = &money
-				if !c.IsSet("samples") {
+				if !cmd.IsSet("samples") {
 					request.Samples = nil // the server derives the sample count from the money
 				}
 			}
 
-			campaign, err = cmdutil.NewClient(c).ExtendCampaign(c.Context, name, request)
-			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
+			campaign, err = cmdutil.NewClient(cmd).ExtendCampaign(ctx, name, request)
+			return cmdutil.ShowResult(cmd, campaign, err, writeCampaign)
 		}),
 	}
 }
 
 // setSize sets an extension's totals, or its samples per round, from the flags.
-func setSize(c *cli.Context, campaign *api.Campaign, request *api.Extend) (err error) {
-	if c.IsSet("samples-per-round") {
-		text := c.String("samples-per-round")
+func setSize(cmd *cli.Command, campaign *api.Campaign, request *api.Extend) (err error) {
+	if cmd.IsSet("samples-per-round") {
+		text := cmd.String("samples-per-round")
 		request.SamplesPerRound, err = applyAdjustment("--samples-per-round", text, campaign.SamplesPerRound)
 		if err != nil || request.SamplesPerRound == 0 {
 			return cmp.Or(err, usage.Errorf("--samples-per-round must be at least 1"))
 		}
 	}
 
-	samples, err := applyAdjustment("--samples", c.String("samples"), campaign.Samples)
+	samples, err := applyAdjustment("--samples", cmd.String("samples"), campaign.Samples)
 	if err != nil {
 		return err
 	}
-	rounds, err := applyAdjustment("--rounds", c.String("rounds"), uint64(cmp.Or(campaign.Rounds, campaign.Round)))
+	rounds, err := applyAdjustment("--rounds", cmd.String("rounds"), uint64(cmp.Or(campaign.Rounds, campaign.Round)))
 	if err != nil {
 		return err
 	}
 
 	// A campaign with a last round keeps the total that the flags omit. Any total would end another campaign.
 	keepsTotals := campaign.Rounds > 0 && request.SamplesPerRound == 0
-	if keepsTotals || c.IsSet("samples") {
+	if keepsTotals || cmd.IsSet("samples") {
 		request.Samples = &samples
 	}
-	if keepsTotals || c.IsSet("rounds") {
+	if keepsTotals || cmd.IsSet("rounds") {
 		lastRound := int(rounds)
 		request.Rounds = &lastRound
 	}
@@ -145,12 +145,12 @@ Example:
 			flags.String("gates", "the complete new list of `GATES`, "+cmdutil.GatesUsage+"; '' for none"),
 			cmdutil.FalseRejectionsFlag("unchanged"),
 		),
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			if !c.IsSet("gates") {
-				return cmdutil.Misusef(c, "needs --gates, the complete new list of gates")
+		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
+			if !cmd.IsSet("gates") {
+				return cmdutil.Misusef(cmd, "needs --gates, the complete new list of gates")
 			}
 
-			names, setups, err := spec.ParseGates(c.String("gates"))
+			names, setups, err := spec.ParseGates(cmd.String("gates"))
 			if err != nil {
 				return usage.Errorf("--%v", err)
 			}
@@ -158,15 +158,15 @@ Example:
 			change := api.ChangeGates{
 				Gates:           names,
 				Parameters:      map[string]map[string]any{},
-				FalseRejections: c.Float64("false-rejections"),
-				Steer:           cmdutil.AuditInfo(c),
+				FalseRejections: cmd.Float("false-rejections"),
+				Steer:           cmdutil.AuditInfo(cmd),
 			}
 			for _, setup := range api.NewGateSetups(setups) {
 				change.Parameters[setup.Gate] = setup.Parameters
 			}
 
-			campaign, err := cmdutil.NewClient(c).ChangeGates(c.Context, name, change)
-			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
+			campaign, err := cmdutil.NewClient(cmd).ChangeGates(ctx, name, change)
+			return cmdutil.ShowResult(cmd, campaign, err, writeCampaign)
 		}),
 	}
 }
@@ -226,22 +226,22 @@ func watchCampaignCommand() *cli.Command {
 
 Example:
    hone campaign watch loop --output json`,
-		Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
+		Action: cmdutil.OnCampaign(func(ctx context.Context, cmd *cli.Command, name string) error {
 			// Fail without the long retries below if the server is unreachable from the start.
-			if _, err := cmdutil.NewClient(c).Campaign(c.Context, name); err != nil {
+			if _, err := cmdutil.NewClient(cmd).Campaign(ctx, name); err != nil {
 				return err
 			}
 
 			// Keep watching across a server restart.
-			retrying := cmdutil.NewClient(c)
+			retrying := cmdutil.NewClient(cmd)
 			retrying.Patience = watchTimeout
-			for campaign, err := range retrying.WatchCampaign(c.Context, name) {
+			for campaign, err := range retrying.WatchCampaign(ctx, name) {
 				if err != nil {
 					return err
 				}
 
 				writeLine := func(w io.Writer) { fmt.Fprintln(w, WatchLine(time.Now(), &campaign)) }
-				if err := cmdutil.Show(c, campaign, writeLine); err != nil {
+				if err := cmdutil.Show(cmd, campaign, writeLine); err != nil {
 					return err
 				}
 
@@ -354,27 +354,27 @@ func describeAmendment(a *api.Amendment) (text string) {
 }
 
 // createCampaign creates a campaign and prints the next steps.
-func createCampaign(c *cli.Context, text []byte) error {
-	create := cmdutil.NewClient(c).CreateCampaign
-	if c.Bool("force") {
-		create = cmdutil.NewClient(c).ForceCampaign
+func createCampaign(ctx context.Context, cmd *cli.Command, text []byte) error {
+	create := cmdutil.NewClient(cmd).CreateCampaign
+	if cmd.Bool("force") {
+		create = cmdutil.NewClient(cmd).ForceCampaign
 	}
 
-	put, err := create(c.Context, text)
+	put, err := create(ctx, text)
 	writePut := func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "campaign", put) }
-	if err := cmdutil.ShowResult(c, put, err, writePut); err != nil {
+	if err := cmdutil.ShowResult(cmd, put, err, writePut); err != nil {
 		return err
 	}
-	cmdutil.Paragraph(c.App.ErrWriter, "", put.Warning)
+	cmdutil.Paragraph(cmd.ErrWriter, "", put.Warning)
 
-	campaign, err := cmdutil.NewClient(c).Campaign(c.Context, put.Name)
+	campaign, err := cmdutil.NewClient(cmd).Campaign(ctx, put.Name)
 	if err != nil {
 		return nil //nolint:nilerr // the campaign was created; the rest is only a hint
 	}
 
-	fmt.Fprint(c.App.ErrWriter, DeadlineWarning(&campaign))
-	if c.String("output") == cmdutil.OutputTable {
-		writeNextSteps(c.App.ErrWriter, &campaign)
+	fmt.Fprint(cmd.ErrWriter, DeadlineWarning(&campaign))
+	if cmd.String("output") == cmdutil.OutputTable {
+		writeNextSteps(cmd.ErrWriter, &campaign)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -33,12 +33,14 @@ func prioritizeCommand() *cli.Command {
 Example:
    hone campaign prioritize loop high --reason "the demo is tomorrow"`,
 		Flags: cmdutil.AuditFlags(),
-		Action: cmdutil.TwoArgs("NAME", "PRIORITY", func(c *cli.Context, name, priority string) error {
-			campaign, err := cmdutil.NewClient(c).PrioritiseCampaign(c.Context, name, api.Prioritise{
+		Action: cmdutil.TwoArgs("NAME", "PRIORITY", func(
+			ctx context.Context, cmd *cli.Command, name, priority string,
+		) error {
+			campaign, err := cmdutil.NewClient(cmd).PrioritiseCampaign(ctx, name, api.Prioritise{
 				Priority: priority,
-				Steer:    cmdutil.AuditInfo(c),
+				Steer:    cmdutil.AuditInfo(cmd),
 			})
-			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
+			return cmdutil.ShowResult(cmd, campaign, err, writeCampaign)
 		}),
 	}
 }
@@ -56,10 +58,10 @@ Examples:
    hone campaign deadline loop 3d
    hone campaign deadline loop none`,
 		Flags: cmdutil.WithAuditFlags(ForceFlag()),
-		Action: cmdutil.TwoArgs("NAME", "WHEN", func(c *cli.Context, name, when string) error {
-			campaign, err := SetDeadline(c.Context, cmdutil.NewClient(c),
-				name, when, c.Bool("force"), cmdutil.AuditInfo(c))
-			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
+		Action: cmdutil.TwoArgs("NAME", "WHEN", func(ctx context.Context, cmd *cli.Command, name, when string) error {
+			campaign, err := SetDeadline(ctx, cmdutil.NewClient(cmd),
+				name, when, cmd.Bool("force"), cmdutil.AuditInfo(cmd))
+			return cmdutil.ShowResult(cmd, campaign, err, writeCampaign)
 		}),
 	}
 }

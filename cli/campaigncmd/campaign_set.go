@@ -1,11 +1,12 @@
 package campaigncmd
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -26,19 +27,19 @@ garbage collection deletes them for good; keep_rounds=all lets no further round 
 Example:
    hone campaign set nightly keep_rounds=90 follow_deployment=true weights=present`,
 		Flags: cmdutil.AuditFlags(),
-		Action: func(c *cli.Context) error {
-			if c.NArg() < 2 {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if cmd.NArg() < 2 {
 				return usage.Errorf("name a campaign and a key, as in: hone campaign set nightly keep_rounds=90")
 			}
 
-			request := api.SetKeys{Steer: cmdutil.AuditInfo(c)}
-			for _, assignment := range c.Args().Tail() {
+			request := api.SetKeys{Steer: cmdutil.AuditInfo(cmd)}
+			for _, assignment := range cmd.Args().Tail() {
 				if err := setKey(&request, assignment); err != nil {
 					return err
 				}
 			}
-			campaign, err := cmdutil.NewClient(c).SetCampaignKeys(c.Context, c.Args().First(), request)
-			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
+			campaign, err := cmdutil.NewClient(cmd).SetCampaignKeys(ctx, cmd.Args().First(), request)
+			return cmdutil.ShowResult(cmd, campaign, err, writeCampaign)
 		},
 	}
 }

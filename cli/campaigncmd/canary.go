@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -49,9 +49,11 @@ Examples:
    hone policy canary careful
    hone policy canary careful@5 --campaign loop`,
 		Flags: []cli.Flag{flags.OptionalString("campaign", "show only this `CAMPAIGN`", "all")},
-		Action: cmdutil.OnVersioned("NAME", func(c *cli.Context, name string, version int) error {
-			out, err := cmdutil.NewClient(c).PolicyCanary(c.Context, name, version, c.String("campaign"))
-			return cmdutil.ShowResult(c, out, err, writeComparison)
+		Action: cmdutil.OnVersioned("NAME", func(
+			ctx context.Context, cmd *cli.Command, name string, version int,
+		) error {
+			out, err := cmdutil.NewClient(cmd).PolicyCanary(ctx, name, version, cmd.String("campaign"))
+			return cmdutil.ShowResult(cmd, out, err, writeComparison)
 		}),
 	}
 }
@@ -84,13 +86,13 @@ func endCanaryCommand(
 Example:
    hone policy %s careful --reason %q`, description, verb, reason),
 		Flags: editFlags("policy"),
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			why, err := readEditFlags(c)
+		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
+			why, err := readEditFlags(cmd)
 			if err != nil {
 				return err
 			}
-			out, err := end(cmdutil.NewClient(c), c.Context, name, why)
-			return cmdutil.ShowResult(c, out, err, writeEdited)
+			out, err := end(cmdutil.NewClient(cmd), ctx, name, why)
+			return cmdutil.ShowResult(cmd, out, err, writeEdited)
 		}),
 	}
 }

@@ -1,12 +1,13 @@
 package campaigncmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -34,7 +35,7 @@ func ExperimentCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "experiment",
 		Usage: "compare policies, generator settings or held factors in otherwise identical campaigns",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:      "create",
 				Usage:     "create one campaign per arm: the control from FILE, the others with a change",
@@ -85,11 +86,11 @@ In a project, NAME defaults to the latest run.
 
 Example:
    hone experiment show shapes-first`,
-				Action: func(c *cli.Context) error {
-					if latest := cmdutil.LatestRun(c); latest != "" && c.NArg() == 0 {
-						return showExperiment(c, latest)
+				Action: func(ctx context.Context, cmd *cli.Command) error {
+					if latest := cmdutil.LatestRun(ctx); latest != "" && cmd.NArg() == 0 {
+						return showExperiment(ctx, cmd, latest)
 					}
-					return cmdutil.OneArg("NAME", showExperiment)(c)
+					return cmdutil.OneArg("NAME", showExperiment)(ctx, cmd)
 				},
 			},
 			deletecmd.ExperimentCommand(),
@@ -97,9 +98,9 @@ Example:
 	}
 }
 
-func showExperiment(c *cli.Context, name string) error {
-	e, err := cmdutil.NewClient(c).Experiment(c.Context, name, c.String("eval-set"))
-	return cmdutil.ShowResult(c, e, err, func(w io.Writer, e *api.Experiment) {
+func showExperiment(ctx context.Context, cmd *cli.Command, name string) error {
+	e, err := cmdutil.NewClient(cmd).Experiment(ctx, name, cmd.String("eval-set"))
+	return cmdutil.ShowResult(cmd, e, err, func(w io.Writer, e *api.Experiment) {
 		if isRepeated(e) {
 			writeSeeds(w, e)
 			return
@@ -108,7 +109,7 @@ func showExperiment(c *cli.Context, name string) error {
 		campaigns := lists.Map(e.Arms, func(arm api.ExperimentArm) api.CampaignSummary {
 			return api.CampaignSummary{Name: arm.Campaign, Membership: membershipOf(e, arm)}
 		})
-		writeExperiment(w, e, LoadBaselines(c, campaigns...))
+		writeExperiment(w, e, LoadBaselines(ctx, cmd, campaigns...))
 	})
 }
 
@@ -123,28 +124,28 @@ type plannedArm struct {
 }
 
 // createExperiment creates one campaign for each arm, from the base campaign document at path.
-func createExperiment(c *cli.Context, path string) error {
-	if !c.IsSet("arm") && !c.IsSet("set") && !c.IsSet("hold") {
-		return cmdutil.Misusef(c, "needs --arm, --set or --hold")
+func createExperiment(ctx context.Context, cmd *cli.Command, path string) error {
+	if !cmd.IsSet("arm") && !cmd.IsSet("set") && !cmd.IsSet("hold") {
+		return cmdutil.Misusef(cmd, "needs --arm, --set or --hold")
 	}
 
-	seeds := c.Int("seeds")
+	seeds := cmd.Int("seeds")
 	if seeds < 1 || seeds > verdicts.MaxSeeds {
 		return usage.Errorf("--seeds %d: 1 to %d", seeds, verdicts.MaxSeeds)
 	}
 
-	text, err := cmdutil.ReadDocument(c, path)
+	text, err := cmdutil.ReadDocument(cmd, path)
 	if err != nil {
 		return err
 	}
 
-	client := cmdutil.NewClient(c)
+	client := cmdutil.NewClient(cmd)
 	lookup := func(space string) (*loop.Space, error) {
 		name, version, err := usage.ParseVersioned(space)
 		if err != nil {
 			return nil, err
 		}
-		return cmdutil.FetchSpace(c, client, name, version)
+		return cmdutil.FetchSpace(ctx, cmd, client, name, version)
 	}
 	base, err := spec.ParseCampaign(text, lookup)
 	if err != nil {
@@ -158,11 +159,11 @@ func createExperiment(c *cli.Context, path string) error {
 			"%s: the campaign generates a fixed list of samples and uses no policy, so there is nothing to compare", path)
 	}
 
-	arms, err := planArms(c, &base)
+	arms, err := planArms(cmd, &base)
 	if err != nil {
 		return err
 	}
-	arms, err = varyArms(c, arms)
+	arms, err = varyArms(cmd, arms)
 	if err != nil {
 		return err
 	}
@@ -191,7 +192,7 @@ func createExperiment(c *cli.Context, path string) error {
 		}
 		_, err = spec.ParseCampaign(arm.campaignDocument, lookup)
 		if err == nil && arm.policyDocument == nil { // a policy that is given by name must exist on the server
-			_, err = client.ShowPolicy(c.Context, arm.Policy, 0)
+			_, err = client.ShowPolicy(ctx, arm.Policy, 0)
 		}
 		if err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
@@ -203,21 +204,21 @@ func createExperiment(c *cli.Context, path string) error {
 	created := make([]api.Put, len(arms))
 	for i, arm := range slices.Backward(arms) {
 		if arm.policyDocument != nil {
-			because := api.Because{Author: cmdutil.AuditInfo(c).Author}
-			if _, err := client.PutPolicy(c.Context, arm.policyDocument, because); err != nil {
+			because := api.Because{Author: cmdutil.AuditInfo(cmd).Author}
+			if _, err := client.PutPolicy(ctx, arm.policyDocument, because); err != nil {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
 		}
-		created[i], err = client.CreateCampaign(c.Context, arm.campaignDocument)
+		created[i], err = client.CreateCampaign(ctx, arm.campaignDocument)
 		if err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
 	}
 
-	if err := client.PutExperiment(c.Context, plan); err != nil {
+	if err := client.PutExperiment(ctx, plan); err != nil {
 		return err
 	}
-	return cmdutil.Show(c, created, func(w io.Writer) { writeCreatedArms(w, &base, arms, created) })
+	return cmdutil.Show(cmd, created, func(w io.Writer) { writeCreatedArms(w, &base, arms, created) })
 }
 
 // repeatArms returns the arms of each seed in turn.
@@ -253,14 +254,14 @@ func writeCreatedArms(w io.Writer, base *loop.Campaign, arms []plannedArm, creat
 }
 
 // planArms reads --arm; the control comes first.
-func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
+func planArms(cmd *cli.Command, base *loop.Campaign) ([]plannedArm, error) {
 	name := base.Name
-	if c.IsSet("name") {
-		name = c.String("name")
+	if cmd.IsSet("name") {
+		name = cmd.String("name")
 	}
 
 	arms := []plannedArm{{Arm: spec.Arm{Experiment: name, Name: controlArm, Policy: base.Policy}}}
-	for _, flag := range c.StringSlice("arm") {
+	for _, flag := range cmd.StringSlice("arm") {
 		arm, policy, ok := strings.Cut(flag, "=")
 		switch {
 		case !ok || policy == "" || !validArmName(arm):
@@ -274,7 +275,7 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 
 		planned := plannedArm{Arm: spec.Arm{Experiment: name, Name: arm, Policy: policy}}
 		if hasDocumentExtension(policy) {
-			parsed, err := readPolicy(c, policy)
+			parsed, err := readPolicy(cmd, policy)
 			if err != nil {
 				return nil, err
 			}
@@ -296,9 +297,9 @@ func validArmName(name string) bool { return sample.ValidName(name) && !strings.
 //	--set   ARM:NAME=VALUE  one setting of the generator
 //	--hold  ARM:SLICE       FACTOR=LEVEL, for one or more factors
 //	--where ARM:SLICE       likewise
-func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
+func varyArms(cmd *cli.Command, arms []plannedArm) ([]plannedArm, error) {
 	for _, flag := range []string{"set", "hold", "where"} {
-		for _, argument := range c.StringSlice(flag) {
+		for _, argument := range cmd.StringSlice(flag) {
 			name, text, _ := strings.Cut(argument, ":")
 			isReserved := name == "eval" || name == controlArm
 			if !strings.Contains(text, "=") || !validArmName(name) || isReserved {

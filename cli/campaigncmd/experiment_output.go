@@ -2,13 +2,14 @@ package campaigncmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -19,16 +20,16 @@ import (
 	"hone/verdicts"
 )
 
-func listExperiments(c *cli.Context) error {
-	list, err := cmdutil.NewClient(c).Experiments(c.Context, api.ListQuery{Sort: "name"})
+func listExperiments(ctx context.Context, cmd *cli.Command) error {
+	list, err := cmdutil.NewClient(cmd).Experiments(ctx, api.ListQuery{Sort: "name"})
 	for _, e := range list.Experiments {
 		slices.Sort(e.Arms) // scripts rely on this order
 	}
-	campaigns, campaignsErr := cmdutil.NewClient(c).Campaigns(c.Context)
+	campaigns, campaignsErr := cmdutil.NewClient(cmd).Campaigns(ctx)
 
 	header := []string{"EXPERIMENT", "ARMS", "SEEDS", "VERDICT"}
 	entries := withFurtherSeeds(list.Experiments, campaigns)
-	return cmdutil.ShowList(c, entries, cmp.Or(err, campaignsErr), func(w io.Writer, _ []listEntry) {
+	return cmdutil.ShowList(cmd, entries, cmp.Or(err, campaignsErr), func(w io.Writer, _ []listEntry) {
 		cmdutil.WriteList(w, header, list.Experiments, func(e api.ExperimentSummary) []string {
 			return cmdutil.Row(e.Experiment, humanize.List(e.Arms), e.Seeds, listedVerdicts(&e))
 		})

@@ -2,11 +2,12 @@ package campaigncmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"math"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -44,19 +45,19 @@ campaign document.
 Examples:
    hone campaign forecast loop
    hone campaign forecast loop --money 100`,
-		Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
-			horizon := api.Ahead{Samples: c.Uint64("samples"), Money: c.Float64("money")}
+		Action: cmdutil.OnCampaign(func(ctx context.Context, cmd *cli.Command, name string) error {
+			horizon := api.Ahead{Samples: cmd.Uint64("samples"), Money: cmd.Float("money")}
 			switch {
-			case c.IsSet("samples") && c.IsSet("money"):
-				return usage.Errorf("%s takes --samples or --money, not both", c.Command.HelpName)
-			case c.IsSet("samples") && (horizon.Samples < 1 || horizon.Samples >= sample.MaxQuota):
+			case cmd.IsSet("samples") && cmd.IsSet("money"):
+				return usage.Errorf("%s takes --samples or --money, not both", cmd.FullName())
+			case cmd.IsSet("samples") && (horizon.Samples < 1 || horizon.Samples >= sample.MaxQuota):
 				return usage.Errorf("--samples must be from 1 to %d, not %d", sample.MaxQuota-1, horizon.Samples)
-			case c.IsSet("money") && !(horizon.Money > 0 && horizon.Money <= loop.MaxMoney):
+			case cmd.IsSet("money") && !(horizon.Money > 0 && horizon.Money <= loop.MaxMoney):
 				return usage.Errorf("--money must be above 0, not %v", horizon.Money)
 			}
 
-			forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, horizon)
-			return cmdutil.ShowResult(c, forecast, err, writeForecast)
+			forecast, err := cmdutil.NewClient(cmd).Forecast(ctx, name, horizon)
+			return cmdutil.ShowResult(cmd, forecast, err, writeForecast)
 		}),
 	}
 }

@@ -1,11 +1,12 @@
 package campaigncmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -20,7 +21,7 @@ func PolicyCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "policy",
 		Usage: "manage policies (settings that turn evidence into a sampling mixture)",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			cmdutil.PutCommand("policy",
 				"\n\nCampaigns keep their current version until you run hone campaign policy.\n\n"+
 					"With --canary 10%, they also try the new version on that share of every round, until a later version\nexists. Compare the two with hone policy canary, and end the canary with promote or withdraw.\n"+
@@ -49,22 +50,22 @@ func PolicyCommand() *cli.Command {
 
 // putPolicy submits a policy document as the next version. With --canary, campaigns try that version on a share of each
 // round.
-func putPolicy(c *cli.Context, text []byte) error {
-	editInfo, err := readEditFlags(c)
+func putPolicy(ctx context.Context, cmd *cli.Command, text []byte) error {
+	editInfo, err := readEditFlags(cmd)
 	if err != nil {
 		return err
 	}
 
 	share := 0. // with a share of 0, PutCanary stores an ordinary version
-	if c.IsSet("canary") {
-		share, err = parseShareFlag("canary", c.String("canary"))
+	if cmd.IsSet("canary") {
+		share, err = parseShareFlag("canary", cmd.String("canary"))
 		if err != nil {
 			return err
 		}
 	}
 
-	put, err := cmdutil.NewClient(c).PutCanary(c.Context, text, share, editInfo)
-	return cmdutil.ShowResult(c, put, err, writePolicyPut)
+	put, err := cmdutil.NewClient(cmd).PutCanary(ctx, text, share, editInfo)
+	return cmdutil.ShowResult(cmd, put, err, writePolicyPut)
 }
 
 // writePolicyPut prints the new version and the campaigns that do not use it yet.
@@ -105,16 +106,16 @@ Examples:
    hone policy diff careful 3 7 --text
    hone policy diff careful.yaml`,
 		Flags: []cli.Flag{flags.Bool("text", "show a unified diff of the documents")},
-		Action: func(c *cli.Context) error {
-			args := c.Args().Slice()
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			args := cmd.Args().Slice()
 			if len(args) == 0 || len(args) > 3 {
-				return cmdutil.Misusef(c, "takes NAME [A [B]]")
+				return cmdutil.Misusef(cmd, "takes NAME [A [B]]")
 			}
 
 			// Every form with a FILE has it last. A sole argument may also be the policy's NAME.
 			mayBeName := len(args) == 1
 			if len(args) <= 2 && isPolicyFile(args[len(args)-1], mayBeName) {
-				return diffPolicyFile(c, args)
+				return diffPolicyFile(ctx, cmd, args)
 			}
 
 			// The versions A and B. The server replaces a 0 with the default.
@@ -127,19 +128,19 @@ Examples:
 				versions[i] = n
 			}
 
-			diff, err := cmdutil.NewClient(c).PolicyDiff(c.Context, args[0], versions[0], versions[1])
+			diff, err := cmdutil.NewClient(cmd).PolicyDiff(ctx, args[0], versions[0], versions[1])
 			if err != nil {
 				return err
 			}
-			return showDiff(c, diff, humanize.Versioned(diff.Name, diff.From), humanize.Versioned(diff.Name, diff.To))
+			return showDiff(cmd, diff, humanize.Versioned(diff.Name, diff.From), humanize.Versioned(diff.Name, diff.To))
 		},
 	}
 }
 
 // showDiff prints the differences between the policies with the labels from and to.
-func showDiff(c *cli.Context, diff api.PolicyDiff, from, to string) error {
-	return cmdutil.Show(c, diff, func(w io.Writer) {
-		if c.Bool("text") {
+func showDiff(cmd *cli.Command, diff api.PolicyDiff, from, to string) error {
+	return cmdutil.Show(cmd, diff, func(w io.Writer) {
+		if cmd.Bool("text") {
 			writeText(w, diff.Text)
 		} else {
 			writeChanges(w, diff.Changes, from, to)

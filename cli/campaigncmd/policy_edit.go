@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -31,31 +31,33 @@ const editHelp = "The command edits the policy document, keeping its comments an
 // sliceAction returns the action of a command that edits the slice --where in the policy NAME. The action checks that
 // --where and the required flags are set, and prints the result of edit.
 func sliceAction(
-	edit func(c *cli.Context, policy string, slice map[string]string, reason api.Because) (api.PolicyEdited, error),
+	edit func(
+		ctx context.Context, cmd *cli.Command, policy string, slice map[string]string, reason api.Because,
+	) (api.PolicyEdited, error),
 	required ...string,
 ) cli.ActionFunc {
-	return cmdutil.OneArg("NAME", func(c *cli.Context, policy string) error {
-		if err := cmdutil.RequireFlags(c, append([]string{"where"}, required...)...); err != nil {
+	return cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, policy string) error {
+		if err := cmdutil.RequireFlags(cmd, append([]string{"where"}, required...)...); err != nil {
 			return err
 		}
 
-		slice, err := spec.ParsePredicates(c.String("where"))
+		slice, err := spec.ParsePredicates(cmd.String("where"))
 		if err != nil {
 			return usage.Errorf("--where: %v", err)
 		}
 
-		if day := c.String("expires"); day != "" {
+		if day := cmd.String("expires"); day != "" {
 			if _, err := time.Parse(time.DateOnly, day); err != nil {
 				return usage.Errorf("--expires is a day, as in 2030-12-31, not %q", day)
 			}
 		}
 
-		reason, err := readEditFlags(c)
+		reason, err := readEditFlags(cmd)
 		if err != nil {
 			return err
 		}
-		edited, err := edit(c, policy, slice, reason)
-		return cmdutil.ShowResult(c, edited, err, writeEdited)
+		edited, err := edit(ctx, cmd, policy, slice, reason)
+		return cmdutil.ShowResult(cmd, edited, err, writeEdited)
 	})
 }
 
@@ -64,8 +66,10 @@ func releaseAction(
 	release func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error),
 ) cli.ActionFunc {
 	return sliceAction(
-		func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-			return release(cmdutil.NewClient(c), c.Context, name, api.Release{Slice: slice, Because: reason})
+		func(
+			ctx context.Context, cmd *cli.Command, name string, slice map[string]string, reason api.Because,
+		) (api.PolicyEdited, error) {
+			return release(cmdutil.NewClient(cmd), ctx, name, api.Release{Slice: slice, Because: reason})
 		})
 }
 
@@ -80,15 +84,17 @@ Pinning a slice again updates its share.
    hone policy pin careful --where 'light=low & scale=near' --share 10% --reason "the night shift begins" --expires 2030-12-31`,
 		Flags: sliceFlags(flags.String("share", "the slice's `SHARE`, such as 10% or 0.1"), expiresFlag()),
 		Action: sliceAction(
-			func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-				share, err := parseShareFlag("share", c.String("share"))
+			func(
+				ctx context.Context, cmd *cli.Command, name string, slice map[string]string, reason api.Because,
+			) (api.PolicyEdited, error) {
+				share, err := parseShareFlag("share", cmd.String("share"))
 				if err != nil {
 					return api.PolicyEdited{}, err
 				}
-				return cmdutil.NewClient(c).PinSlice(c.Context, name, api.Pin{
+				return cmdutil.NewClient(cmd).PinSlice(ctx, name, api.Pin{
 					Slice:   slice,
 					Share:   share,
-					Expires: c.String("expires"),
+					Expires: cmd.String("expires"),
 					Because: reason,
 				})
 			}, "share", "reason"), // the required flags
@@ -117,10 +123,12 @@ func banCommand() *cli.Command {
    hone policy ban careful --where background=metal --reason "the renderer is broken there"`,
 		Flags: sliceFlags(expiresFlag()),
 		Action: sliceAction(
-			func(c *cli.Context, name string, slice map[string]string, reason api.Because) (api.PolicyEdited, error) {
-				return cmdutil.NewClient(c).BanSlice(c.Context, name, api.Ban{
+			func(
+				ctx context.Context, cmd *cli.Command, name string, slice map[string]string, reason api.Because,
+			) (api.PolicyEdited, error) {
+				return cmdutil.NewClient(cmd).BanSlice(ctx, name, api.Ban{
 					Slice:   slice,
-					Expires: c.String("expires"),
+					Expires: cmd.String("expires"),
 					Because: reason,
 				})
 			}, "reason"), // the required flag
@@ -150,17 +158,19 @@ cannot decide the campaign's next round. Repeating it has no effect.
 Example:
    hone campaign policy loop careful@4 --reason "more exploration"`,
 		Flags: cmdutil.AuditFlags(),
-		Action: cmdutil.TwoArgs("NAME", "POLICY", func(c *cli.Context, name, versioned string) error {
+		Action: cmdutil.TwoArgs("NAME", "POLICY", func(
+			ctx context.Context, cmd *cli.Command, name, versioned string,
+		) error {
 			policy, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
-			campaign, err := cmdutil.NewClient(c).AdoptPolicy(c.Context, name, api.Adopt{
+			campaign, err := cmdutil.NewClient(cmd).AdoptPolicy(ctx, name, api.Adopt{
 				Policy:  policy,
 				Version: version,
-				Steer:   cmdutil.AuditInfo(c),
+				Steer:   cmdutil.AuditInfo(cmd),
 			})
-			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
+			return cmdutil.ShowResult(cmd, campaign, err, writeCampaign)
 		}),
 	}
 }

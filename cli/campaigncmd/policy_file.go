@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -10,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -29,21 +30,21 @@ type policyDocument struct {
 	label, text string
 }
 
-func readPolicy(c *cli.Context, path string) (policyDocument, error) {
-	return cmdutil.ParseFile(c, path, func(text []byte) (policyDocument, error) {
+func readPolicy(cmd *cli.Command, path string) (policyDocument, error) {
+	return cmdutil.ParseFile(cmd, path, func(text []byte) (policyDocument, error) {
 		policy, err := spec.ParsePolicy(text)
 		return policyDocument{policy, path, string(text)}, err
 	})
 }
 
 // storedPolicy fetches NAME[@VERSION].
-func storedPolicy(c *cli.Context, versioned string) (policyDocument, error) {
+func storedPolicy(ctx context.Context, cmd *cli.Command, versioned string) (policyDocument, error) {
 	name, version, err := usage.ParseVersioned(versioned)
 	if err != nil {
 		return policyDocument{}, err
 	}
 
-	stored, err := cmdutil.NewClient(c).ShowPolicy(c.Context, name, version)
+	stored, err := cmdutil.NewClient(cmd).ShowPolicy(ctx, name, version)
 	if err != nil {
 		return policyDocument{}, err
 	}
@@ -76,8 +77,8 @@ func hasDocumentExtension(path string) bool {
 }
 
 // diffPolicyFile compares the file that the last argument names with a stored version or another file.
-func diffPolicyFile(c *cli.Context, args []string) error {
-	to, err := readPolicy(c, args[len(args)-1])
+func diffPolicyFile(ctx context.Context, cmd *cli.Command, args []string) error {
+	to, err := readPolicy(cmd, args[len(args)-1])
 	if err != nil {
 		return err
 	}
@@ -85,11 +86,11 @@ func diffPolicyFile(c *cli.Context, args []string) error {
 	var from policyDocument
 	switch {
 	case len(args) == 1:
-		from, err = storedPolicy(c, to.Name)
+		from, err = storedPolicy(ctx, cmd, to.Name)
 	case isPolicyFile(args[0], true):
-		from, err = readPolicy(c, args[0])
+		from, err = readPolicy(cmd, args[0])
 	default:
-		from, err = storedPolicy(c, args[0])
+		from, err = storedPolicy(ctx, cmd, args[0])
 	}
 	if err != nil {
 		return err
@@ -101,7 +102,7 @@ func diffPolicyFile(c *cli.Context, args []string) error {
 		Changes: cmdutil.OrEmpty(from.Changes(&to.Policy)),
 		Text:    spec.Unified(from.label, to.label, from.text, to.text),
 	}
-	return showDiff(c, diff, from.label, to.label)
+	return showDiff(cmd, diff, from.label, to.label)
 }
 
 // checkedPolicy is what hone policy check prints.
@@ -125,14 +126,14 @@ func policyCheckCommand() *cli.Command {
 
 Example:
    hone policy check examples/shapes/policy.yaml --space examples/shapes/space.yaml`,
-		Action: cmdutil.OneArg("FILE", func(c *cli.Context, file string) error {
-			policy, err := readPolicy(c, file)
+		Action: cmdutil.OneArg("FILE", func(_ context.Context, cmd *cli.Command, file string) error {
+			policy, err := readPolicy(cmd, file)
 			if err != nil {
 				return err
 			}
 
-			if path := c.String("space"); path != "" {
-				space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
+			if path := cmd.String("space"); path != "" {
+				space, err := cmdutil.ParseFile(cmd, path, spec.ParseSpace)
 				if err != nil {
 					return err
 				}
@@ -156,9 +157,9 @@ Example:
 			defaults.Name = policy.Name
 			defaults.Owner = policy.Owner
 			out := checkedPolicy{policy.Name, policy.Strategy, cmdutil.OrEmpty(defaults.Changes(&policy.Policy))}
-			return cmdutil.Show(c, out, func(w io.Writer) {
+			return cmdutil.Show(cmd, out, func(w io.Writer) {
 				fmt.Fprintf(w, "policy %s is valid; strategy %s\n", policy.Name, policy.Strategy)
-				if len(policy.Pins)+len(policy.Bans) > 0 && c.String("space") == "" {
+				if len(policy.Pins)+len(policy.Bans) > 0 && cmd.String("space") == "" {
 					fmt.Fprintln(w, "Its pins and bans were not compared with a space; --space does that.")
 				}
 				writeChanges(w, out.Changes, "the defaults", file)

@@ -1,11 +1,12 @@
 package campaigncmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"math"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -24,22 +25,22 @@ be decided now. Changes nothing.
 Examples:
    hone round preview loop
    hone round preview loop 4 --output json`,
-		Action: func(c *cli.Context) error {
-			name, round, err := roundArguments(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			name, round, err := roundArguments(ctx, cmd)
 			if err != nil {
 				return err
 			}
 
 			if round == 0 { // no N was given: preview the next round
-				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+				campaign, err := cmdutil.NewClient(cmd).Campaign(ctx, name)
 				if err != nil {
 					return err
 				}
 				round = campaign.Round + 1
 			}
 
-			preview, err := cmdutil.NewClient(c).PreviewRound(c.Context, name, round)
-			return cmdutil.ShowResult(c, preview, err, writePreview)
+			preview, err := cmdutil.NewClient(cmd).PreviewRound(ctx, name, round)
+			return cmdutil.ShowResult(cmd, preview, err, writePreview)
 		},
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -33,9 +33,9 @@ func proposalCommands() []*cli.Command {
 			ArgsUsage: "[CAMPAIGN]",
 			Description: "Applies to campaigns with `decide: propose`.\n\n" + `Example:
    hone round proposals loop`,
-			Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
-				list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
-				return cmdutil.ShowResult(c, api.ProposalList{Proposals: list}, err, writeProposals)
+			Action: cmdutil.OnCampaign(func(ctx context.Context, cmd *cli.Command, campaign string) error {
+				list, err := cmdutil.NewClient(cmd).Proposals(ctx, campaign)
+				return cmdutil.ShowResult(cmd, api.ProposalList{Proposals: list}, err, writeProposals)
 			}),
 		},
 		{
@@ -49,9 +49,9 @@ policy.
 Example:
    hone round propose loop --reason "the labels are fixed"`,
 			Flags: cmdutil.AuditFlags(),
-			Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
-				p, err := cmdutil.NewClient(c).ProposeRound(c.Context, campaign, cmdutil.AuditInfo(c))
-				return cmdutil.ShowResult(c, p, err, writeProposal)
+			Action: cmdutil.OnCampaign(func(ctx context.Context, cmd *cli.Command, campaign string) error {
+				p, err := cmdutil.NewClient(cmd).ProposeRound(ctx, campaign, cmdutil.AuditInfo(cmd))
+				return cmdutil.ShowResult(cmd, p, err, writeProposal)
 			}),
 		},
 		rulingCommand("approve", "approve a proposed round and open it exactly as proposed",
@@ -71,13 +71,13 @@ func digestFlag() cli.Flag {
 
 // selectedProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
 // repeated commands idempotent. Without N, it returns the pending proposal.
-func selectedProposal(c *cli.Context) (api.Proposal, error) {
-	campaign, round, err := roundArguments(c)
+func selectedProposal(ctx context.Context, cmd *cli.Command) (api.Proposal, error) {
+	campaign, round, err := roundArguments(ctx, cmd)
 	if err != nil {
 		return api.Proposal{}, err
 	}
 
-	list, err := cmdutil.NewClient(c).Proposals(c.Context, campaign)
+	list, err := cmdutil.NewClient(cmd).Proposals(ctx, campaign)
 	if err != nil {
 		return api.Proposal{}, err
 	}
@@ -101,7 +101,7 @@ func selectedProposal(c *cli.Context) (api.Proposal, error) {
 	}
 
 	// --digest guards against ruling on a proposal that was replaced after the user reviewed it.
-	reviewed := strings.TrimPrefix(c.String("digest"), "sha256:")
+	reviewed := strings.TrimPrefix(cmd.String("digest"), "sha256:")
 	if !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), reviewed) {
 		return api.Proposal{}, loop.Conflict("digest",
 			"the proposal has changed to %s: review it first (hone round preview %s %d)",
@@ -125,16 +125,16 @@ func rulingCommand(
 Example:
    hone round %s loop --reason %q`, details, verb, exampleReason),
 		Flags: append(cmdutil.AuditFlags(), digestFlag()),
-		Action: func(c *cli.Context) error {
-			proposal, err := selectedProposal(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			proposal, err := selectedProposal(ctx, cmd)
 			if err != nil {
 				return err
 			}
-			proposal, err = send(cmdutil.NewClient(c), c.Context, proposal.Campaign, proposal.Round, api.Rule{
+			proposal, err = send(cmdutil.NewClient(cmd), ctx, proposal.Campaign, proposal.Round, api.Rule{
 				Digest: proposal.Digest,
-				Steer:  cmdutil.AuditInfo(c),
+				Steer:  cmdutil.AuditInfo(cmd),
 			})
-			return cmdutil.ShowResult(c, proposal, err, writeProposal)
+			return cmdutil.ShowResult(cmd, proposal, err, writeProposal)
 		},
 	}
 }
@@ -156,38 +156,38 @@ Examples:
 			flags.String("share", "give the slice this `SHARE` of the training mixture, such as 10% or 0.1"),
 			flags.Bool("ban", "exclude the slice and its sub-slices from boosting and probing"),
 		}, cmdutil.AuditFlags(), []cli.Flag{digestFlag()}),
-		Action: func(c *cli.Context) error {
-			if err := cmdutil.RequireFlags(c, "where"); err != nil {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if err := cmdutil.RequireFlags(cmd, "where"); err != nil {
 				return err
 			}
 
-			slice, err := spec.ParsePredicates(c.String("where"))
+			slice, err := spec.ParsePredicates(cmd.String("where"))
 			if err != nil {
 				return usage.Errorf("--where: %v", err)
 			}
-			if c.IsSet("share") == c.Bool("ban") {
-				return cmdutil.Misusef(c, "needs --share or --ban, and not both")
+			if cmd.IsSet("share") == cmd.Bool("ban") {
+				return cmdutil.Misusef(cmd, "needs --share or --ban, and not both")
 			}
 
 			override := space.Override{Slice: slice}
 			var amend api.Amend
-			if c.Bool("ban") {
+			if cmd.Bool("ban") {
 				amend.Bans = []space.Override{override}
 			} else {
-				override.Share, err = parseShareFlag("share", c.String("share"))
+				override.Share, err = parseShareFlag("share", cmd.String("share"))
 				if err != nil {
 					return err
 				}
 				amend.Pins = []space.Override{override}
 			}
 
-			proposal, err := selectedProposal(c)
+			proposal, err := selectedProposal(ctx, cmd)
 			if err != nil {
 				return err
 			}
-			amend.Rule = api.Rule{Digest: proposal.Digest, Steer: cmdutil.AuditInfo(c)}
-			proposal, err = cmdutil.NewClient(c).AmendRound(c.Context, proposal.Campaign, proposal.Round, amend)
-			return cmdutil.ShowResult(c, proposal, err, writeProposal)
+			amend.Rule = api.Rule{Digest: proposal.Digest, Steer: cmdutil.AuditInfo(cmd)}
+			proposal, err = cmdutil.NewClient(cmd).AmendRound(ctx, proposal.Campaign, proposal.Round, amend)
+			return cmdutil.ShowResult(cmd, proposal, err, writeProposal)
 		},
 	}
 }

@@ -2,10 +2,11 @@ package campaigncmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -25,15 +26,15 @@ differences and exits with 1, unless an earlier release decided it by other rule
 Examples:
    hone round replay loop
    hone round replay loop 3 --output json`,
-		Action: func(c *cli.Context) error {
-			campaign, number, err := roundArguments(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			campaign, number, err := roundArguments(ctx, cmd)
 			if err != nil {
 				return err
 			}
 
 			rounds := []api.Round{{Round: number}}
 			if number == 0 { // N was omitted
-				rounds, err = cmdutil.NewClient(c).Rounds(c.Context, campaign)
+				rounds, err = cmdutil.NewClient(cmd).Rounds(ctx, campaign)
 				if err != nil {
 					return err
 				}
@@ -41,13 +42,13 @@ Examples:
 
 			replays := make([]api.Replay, len(rounds))
 			for i, r := range rounds {
-				replays[i], err = cmdutil.NewClient(c).ReplayRound(c.Context, campaign, r.Round)
+				replays[i], err = cmdutil.NewClient(cmd).ReplayRound(ctx, campaign, r.Round)
 				if err != nil {
 					return err
 				}
 			}
 
-			err = cmdutil.Show(c, api.ReplayList{Replays: replays}, func(w io.Writer) { writeReplays(w, replays) })
+			err = cmdutil.Show(cmd, api.ReplayList{Replays: replays}, func(w io.Writer) { writeReplays(w, replays) })
 			if err != nil {
 				return err
 			}

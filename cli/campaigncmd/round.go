@@ -1,12 +1,13 @@
 package campaigncmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -20,15 +21,15 @@ func RoundCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "round",
 		Usage: "inspect, explain and approve a campaign's rounds",
-		Subcommands: append([]*cli.Command{
+		Commands: append([]*cli.Command{
 			{
 				Name:        "list",
 				Usage:       "list a campaign's rounds",
 				ArgsUsage:   "[CAMPAIGN]",
 				Description: "Example:\n   hone round list loop",
-				Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
-					rounds, err := cmdutil.NewClient(c).Rounds(c.Context, campaign)
-					return cmdutil.ShowList(c, rounds, err, writeRounds)
+				Action: cmdutil.OnCampaign(func(ctx context.Context, cmd *cli.Command, campaign string) error {
+					rounds, err := cmdutil.NewClient(cmd).Rounds(ctx, campaign)
+					return cmdutil.ShowList(cmd, rounds, err, writeRounds)
 				}),
 			},
 			{
@@ -39,9 +40,9 @@ func RoundCommand() *cli.Command {
 
 Example:
    hone round show loop 3`,
-				Action: func(c *cli.Context) error {
-					r, err := namedRound(c)
-					return cmdutil.ShowResult(c, r, err, writeRound)
+				Action: func(ctx context.Context, cmd *cli.Command) error {
+					r, err := namedRound(ctx, cmd)
+					return cmdutil.ShowResult(cmd, r, err, writeRound)
 				},
 			},
 			explainCommand("round"),
@@ -61,26 +62,26 @@ func explainCommand(parent string) *cli.Command {
 
 Example:
    hone ` + parent + ` explain loop 3`,
-		Action: func(c *cli.Context) error {
-			r, err := namedRound(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			r, err := namedRound(ctx, cmd)
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, r.Decision, func(w io.Writer) { explain(w, &r) })
+			return cmdutil.Show(cmd, r.Decision, func(w io.Writer) { explain(w, &r) })
 		},
 	}
 }
 
 // roundArguments parses the arguments [CAMPAIGN] [N]. A name starts with a letter, so a number is N. Without N, n is 0.
-func roundArguments(c *cli.Context) (campaign string, n int, err error) {
-	args := c.Args().Slice()
-	_, parseErr := strconv.Atoi(c.Args().First())
+func roundArguments(ctx context.Context, cmd *cli.Command) (campaign string, n int, err error) {
+	args := cmd.Args().Slice()
+	_, parseErr := strconv.Atoi(cmd.Args().First())
 	hasOnlyNumber := len(args) == 1 && parseErr == nil
 	if len(args) == 0 || hasOnlyNumber {
-		campaign, err = cmdutil.OnlyCampaign(c)
+		campaign, err = cmdutil.OnlyCampaign(ctx, cmd)
 		args = slices.Insert(args, 0, campaign)
 	} else if len(args) > 2 {
-		_, err = cmdutil.Arguments(c, "CAMPAIGN", "N") // only for its error about too many arguments
+		_, err = cmdutil.Arguments(cmd, "CAMPAIGN", "N") // only for its error about too many arguments
 	}
 
 	if err == nil && len(args) == 2 {
@@ -90,23 +91,23 @@ func roundArguments(c *cli.Context) (campaign string, n int, err error) {
 }
 
 // latestRoundArguments parses the arguments CAMPAIGN [N]. Without N, n is the campaign's latest round.
-func latestRoundArguments(c *cli.Context) (name string, n int, err error) {
-	name, n, err = roundArguments(c)
+func latestRoundArguments(ctx context.Context, cmd *cli.Command) (name string, n int, err error) {
+	name, n, err = roundArguments(ctx, cmd)
 	if err != nil || n > 0 {
 		return name, n, err
 	}
-	campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+	campaign, err := cmdutil.NewClient(cmd).Campaign(ctx, name)
 	// Round is 0 before the first decision, but rounds are numbered from 1.
 	return name, max(campaign.Round, 1), err
 }
 
 // namedRound fetches the round that the arguments [CAMPAIGN] [N] name, with its decision.
-func namedRound(c *cli.Context) (api.Round, error) {
-	campaign, n, err := latestRoundArguments(c)
+func namedRound(ctx context.Context, cmd *cli.Command) (api.Round, error) {
+	campaign, n, err := latestRoundArguments(ctx, cmd)
 	if err != nil {
 		return api.Round{}, err
 	}
-	r, err := cmdutil.NewClient(c).Round(c.Context, campaign, n, 0) // 0: do not wait for its publication
+	r, err := cmdutil.NewClient(cmd).Round(ctx, campaign, n, 0) // 0: do not wait for its publication
 	if err == nil && r.Decision == nil {
 		err = fmt.Errorf("the server sent round %d of %s without its decision", n, campaign)
 	}

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -44,38 +44,38 @@ there is too little evidence. Stores nothing and opens no round.
 
 Example:
    hone policy simulate bolder.yaml --campaign loop --rounds 3`,
-		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
-			if err := cmdutil.RequireCampaign(c); err != nil {
+		Action: cmdutil.OneArg("FILE", func(ctx context.Context, cmd *cli.Command, path string) error {
+			if err := cmdutil.RequireCampaign(ctx, cmd); err != nil {
 				return err
 			}
 
-			rounds := c.Int("rounds")
-			if c.IsSet("rounds") && (rounds < 1 || rounds > api.MaxSimulated) {
+			rounds := cmd.Int("rounds")
+			if cmd.IsSet("rounds") && (rounds < 1 || rounds > api.MaxSimulated) {
 				return usage.Errorf("--rounds must be from 1 to %d, not %d", api.MaxSimulated, rounds)
 			}
 
 			// Validate locally first, to report errors as FILE:LINE:COLUMN.
-			policy, err := readPolicy(c, path)
+			policy, err := readPolicy(cmd, path)
 			if err != nil {
 				return err
 			}
 
-			client := cmdutil.NewClient(c)
-			document, err := campaigns.AsArm(c.Context, client, c.String("campaign"), []byte(policy.text))
+			client := cmdutil.NewClient(cmd)
+			document, err := campaigns.AsArm(ctx, client, cmd.String("campaign"), []byte(policy.text))
 			if err != nil {
 				return err
 			}
 
 			var simulation api.Simulation
-			err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) (err error) {
-				simulation, err = client.Simulate(ctx, c.String("campaign"), api.Simulate{
+			err = cmdutil.WithElapsed(ctx, cmd, "simulating", func(ctx context.Context) (err error) {
+				simulation, err = client.Simulate(ctx, cmd.String("campaign"), api.Simulate{
 					Policy: string(document),
 					Rounds: rounds,
-					Replay: c.Bool("replay"),
+					Replay: cmd.Bool("replay"),
 				})
 				return err
 			})
-			return cmdutil.ShowResult(c, simulation, err, writeSimulation)
+			return cmdutil.ShowResult(cmd, simulation, err, writeSimulation)
 		}),
 	}
 }

@@ -1,12 +1,13 @@
 package campaigncmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -38,19 +39,19 @@ has changed within that week, only the days since then give the shares.
 
 Example:
    hone space retarget shapes --from observations --since 30d`,
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			if from := c.String("from"); from != "observations" {
+		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
+			if from := cmd.String("from"); from != "observations" {
 				return usage.Errorf("--from is observations, not %q", from)
 			}
 
-			audit := cmdutil.AuditInfo(c)
-			out, err := cmdutil.NewClient(c).Retarget(c.Context, name, api.Retarget{
-				Since:   c.String("since"),
-				Source:  c.String("source"),
-				Approve: c.Bool("approve"),
+			audit := cmdutil.AuditInfo(cmd)
+			out, err := cmdutil.NewClient(cmd).Retarget(ctx, name, api.Retarget{
+				Since:   cmd.String("since"),
+				Source:  cmd.String("source"),
+				Approve: cmd.Bool("approve"),
 				Because: api.Because{Author: audit.Author, Reason: audit.Reason},
 			})
-			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Retargeted) {
+			return cmdutil.ShowResult(cmd, out, err, func(w io.Writer, out *api.Retargeted) {
 				writeText(w, out.Diff)
 				cmdutil.Paragraph(w, "", out.Note)
 
@@ -85,13 +86,15 @@ Example:
 		Flags: cmdutil.WithAuditFlags(
 			flags.String("retired-samples", "the `CHOICE` for the samples of retired levels in later dataset versions: keep or drop"),
 		),
-		Action: cmdutil.TwoArgs("NAME", "SPACE", func(c *cli.Context, campaign, versioned string) error {
+		Action: cmdutil.TwoArgs("NAME", "SPACE", func(
+			ctx context.Context, cmd *cli.Command, campaign, versioned string,
+		) error {
 			space, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
 				return err
 			}
 
-			current, err := cmdutil.NewClient(c).Campaign(c.Context, campaign)
+			current, err := cmdutil.NewClient(cmd).Campaign(ctx, campaign)
 			if err != nil {
 				return err
 			}
@@ -99,12 +102,12 @@ Example:
 				return usage.Errorf("campaign %s uses space %s, not %s", campaign, name, space)
 			}
 
-			current, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{
-				RetiredSamples: c.String("retired-samples"),
+			current, err = cmdutil.NewClient(cmd).AdoptSpace(ctx, campaign, api.AdoptSpace{
+				RetiredSamples: cmd.String("retired-samples"),
 				Version:        version,
-				Steer:          cmdutil.AuditInfo(c),
+				Steer:          cmdutil.AuditInfo(cmd),
 			})
-			return cmdutil.ShowResult(c, current, err, writeCampaign)
+			return cmdutil.ShowResult(cmd, current, err, writeCampaign)
 		}),
 	}
 }

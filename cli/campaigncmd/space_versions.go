@@ -1,11 +1,12 @@
 package campaigncmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -23,15 +24,17 @@ func SpacePutCommand() *cli.Command {
 
 Prints what has changed, and the unfinished campaigns that use an earlier version. Warns if the file
 replaces shares that hone space retarget has fitted; --expect refuses an outdated file instead.`
-	return cmdutil.PutCommand("space", details, editFlags("space"), func(c *cli.Context, text []byte) error {
-		why, err := readEditFlags(c)
+	return cmdutil.PutCommand("space", details, editFlags("space"), func(
+		ctx context.Context, cmd *cli.Command, text []byte,
+	) error {
+		why, err := readEditFlags(cmd)
 		if err != nil {
 			return err
 		}
-		put, err := cmdutil.NewClient(c).UpdateSpace(c.Context, text, why)
-		err = cmdutil.ShowResult(c, put, err, writeSpacePut)
+		put, err := cmdutil.NewClient(cmd).UpdateSpace(ctx, text, why)
+		err = cmdutil.ShowResult(cmd, put, err, writeSpacePut)
 		if put.Warning != "" {
-			cmdutil.Notef(c, "warning: %s", humanize.Printable(put.Warning))
+			cmdutil.Notef(cmd, "warning: %s", humanize.Printable(put.Warning))
 		}
 		return err
 	})

@@ -1,10 +1,11 @@
 package campaigncmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -32,16 +33,16 @@ Examples:
 			flags.String("where",
 				"list this `SLICE` instead, even if it is not damped, such as 'light=low & glove=yes'"),
 		},
-		Action: func(c *cli.Context) error {
-			if top := c.Int("top"); top < 1 || top > 1000 {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if top := cmd.Int("top"); top < 1 || top > 1000 {
 				return usage.Errorf("--top must be from 1 to 1000, not %d", top)
 			}
-			name, n, err := latestRoundArguments(c)
+			name, n, err := latestRoundArguments(ctx, cmd)
 			if err != nil {
 				return err
 			}
-			s, err := cmdutil.NewClient(c).Suspects(c.Context, name, n, c.Int("top"), c.String("where"))
-			return cmdutil.ShowResult(c, s, err, writeSuspects)
+			s, err := cmdutil.NewClient(cmd).Suspects(ctx, name, n, cmd.Int("top"), cmd.String("where"))
+			return cmdutil.ShowResult(cmd, s, err, writeSuspects)
 		},
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -25,10 +25,10 @@ func editFlags(kind string) []cli.Flag {
 }
 
 // readEditFlags reads the flags of editFlags: the author, the reason and the expected latest version.
-func readEditFlags(c *cli.Context) (api.Because, error) {
-	audit := cmdutil.AuditInfo(c)
-	out := api.Because{Author: audit.Author, Reason: audit.Reason, Expected: c.Int("expect")}
-	if c.IsSet("expect") && out.Expected < 1 {
+func readEditFlags(cmd *cli.Command) (api.Because, error) {
+	audit := cmdutil.AuditInfo(cmd)
+	out := api.Because{Author: audit.Author, Reason: audit.Reason, Expected: cmd.Int("expect")}
+	if cmd.IsSet("expect") && out.Expected < 1 {
 		return out, usage.Errorf("--expect must be at least 1, not %d", out.Expected)
 	}
 	return out, nil
@@ -42,9 +42,9 @@ func historyCommand(
 		Usage:       "list a " + kind + "'s versions with time, author, reason and changes",
 		ArgsUsage:   "NAME",
 		Description: "Example:\n   hone " + kind + " history " + example,
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			history, err := get(cmdutil.NewClient(c), c.Context, name)
-			return cmdutil.ShowResult(c, history, err, writeHistory)
+		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
+			history, err := get(cmdutil.NewClient(cmd), ctx, name)
+			return cmdutil.ShowResult(cmd, history, err, writeHistory)
 		}),
 	}
 }
@@ -83,21 +83,23 @@ func rollbackCommand[T any](
 		Description: "No version is ever deleted. The command fails if the latest version already has the same content.\n\n" +
 			details,
 		Flags: editFlags(kind),
-		Action: cmdutil.TwoArgs("NAME", "VERSION", func(c *cli.Context, name, number string) error {
+		Action: cmdutil.TwoArgs("NAME", "VERSION", func(
+			ctx context.Context, cmd *cli.Command, name, number string,
+		) error {
 			version, err := cmdutil.ParseCount("VERSION", number)
 			if err != nil {
 				return err
 			}
-			if err := cmdutil.RequireFlags(c, "reason"); err != nil {
+			if err := cmdutil.RequireFlags(cmd, "reason"); err != nil {
 				return err
 			}
 
-			reason, err := readEditFlags(c)
+			reason, err := readEditFlags(cmd)
 			if err != nil {
 				return err
 			}
-			edited, err := send(cmdutil.NewClient(c), c.Context, name, api.Rollback{Version: version, Because: reason})
-			return cmdutil.ShowResult(c, edited, err, write)
+			edited, err := send(cmdutil.NewClient(cmd), ctx, name, api.Rollback{Version: version, Because: reason})
+			return cmdutil.ShowResult(cmd, edited, err, write)
 		}),
 	}
 }

@@ -1,12 +1,13 @@
 package cmdutil
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -16,50 +17,52 @@ import (
 
 // Arguments returns the positional arguments, or a usage error unless there is exactly one per name. The names are
 // those that the command's help shows, such as NAME and VERSION.
-func Arguments(c *cli.Context, names ...string) ([]string, error) {
-	if c.NArg() == len(names) {
-		return c.Args().Slice(), nil
+func Arguments(cmd *cli.Command, names ...string) ([]string, error) {
+	if cmd.NArg() == len(names) {
+		return cmd.Args().Slice(), nil
 	}
 	if len(names) == 0 {
-		return nil, Misusef(c, "takes no argument, got %q", c.Args().First())
+		return nil, Misusef(cmd, "takes no argument, got %q", cmd.Args().First())
 	}
-	if c.NArg() < len(names) {
-		return nil, Misusef(c, "needs %s", strings.Join(names[c.NArg():], " and "))
+	if cmd.NArg() < len(names) {
+		return nil, Misusef(cmd, "needs %s", strings.Join(names[cmd.NArg():], " and "))
 	}
-	return nil, Misusef(c, "takes %s, but got the extra argument %q",
-		strings.Join(names, " and "), c.Args().Get(len(names)))
+	return nil, Misusef(cmd, "takes %s, but got the extra argument %q",
+		strings.Join(names, " and "), cmd.Args().Get(len(names)))
 }
 
 // NoArgs returns an action that rejects positional arguments, and otherwise calls action.
 func NoArgs(action cli.ActionFunc) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		if _, err := Arguments(c); err != nil {
+	return func(ctx context.Context, cmd *cli.Command) error {
+		if _, err := Arguments(cmd); err != nil {
 			return err
 		}
-		return action(c)
+		return action(ctx, cmd)
 	}
 }
 
 // OneArg returns an action that requires one positional argument, and passes it to action. name identifies the
 // argument in usage errors.
-func OneArg(name string, action func(c *cli.Context, arg string) error) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		args, err := Arguments(c, name)
+func OneArg(name string, action func(ctx context.Context, cmd *cli.Command, arg string) error) cli.ActionFunc {
+	return func(ctx context.Context, cmd *cli.Command) error {
+		args, err := Arguments(cmd, name)
 		if err != nil {
 			return err
 		}
-		return action(c, args[0])
+		return action(ctx, cmd, args[0])
 	}
 }
 
 // TwoArgs is like OneArg for two arguments.
-func TwoArgs(first, second string, action func(c *cli.Context, a, b string) error) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		args, err := Arguments(c, first, second)
+func TwoArgs(
+	first, second string, action func(ctx context.Context, cmd *cli.Command, a, b string) error,
+) cli.ActionFunc {
+	return func(ctx context.Context, cmd *cli.Command) error {
+		args, err := Arguments(cmd, first, second)
 		if err != nil {
 			return err
 		}
-		return action(c, args[0], args[1])
+		return action(ctx, cmd, args[0], args[1])
 	}
 }
 
@@ -102,24 +105,26 @@ func SplitList(names string) []string {
 
 // Misusef returns a usage error that points to the command's help. The command's name is the subject of the message,
 // so format starts with a verb, as in "needs --to".
-func Misusef(c *cli.Context, format string, args ...any) error {
-	return usage.Errorf("%s %s (see %[1]s --help)", c.Command.HelpName, fmt.Sprintf(format, args...))
+func Misusef(cmd *cli.Command, format string, args ...any) error {
+	return usage.Errorf("%s %s (see %[1]s --help)", cmd.FullName(), fmt.Sprintf(format, args...))
 }
 
 // OnVersioned is like [OneArg] for an argument NAME[@VERSION]. The version is 0 if the argument has none.
-func OnVersioned(argName string, action func(c *cli.Context, name string, version int) error) cli.ActionFunc {
-	return OneArg(argName, func(c *cli.Context, arg string) error {
+func OnVersioned(
+	argName string, action func(ctx context.Context, cmd *cli.Command, name string, version int) error,
+) cli.ActionFunc {
+	return OneArg(argName, func(ctx context.Context, cmd *cli.Command, arg string) error {
 		name, version, err := usage.ParseVersioned(arg)
 		if err != nil {
 			return err
 		}
-		return action(c, name, version)
+		return action(ctx, cmd, name, version)
 	})
 }
 
 // ParseDigests parses the positional arguments as digests.
-func ParseDigests(c *cli.Context) (digests []loop.Digest, err error) {
-	for _, text := range c.Args().Slice() {
+func ParseDigests(cmd *cli.Command) (digests []loop.Digest, err error) {
+	for _, text := range cmd.Args().Slice() {
 		digest, err := sample.ParseDigest(text)
 		if err != nil {
 			return nil, usage.Errorf("%v", err)

@@ -1,12 +1,13 @@
 package cmdutil
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/api/author"
@@ -17,9 +18,9 @@ import (
 
 // NewClient returns a client for the servers on the command line. It gives up quickly on a single unreachable server,
 // but waits long enough for a cluster to elect a leader.
-func NewClient(c *cli.Context) *api.Client {
-	client := flags.Client(c)
-	author.Set(client, AuditInfo(c).Author)
+func NewClient(cmd *cli.Command) *api.Client {
+	client := flags.Client(cmd)
+	author.Set(client, AuditInfo(cmd).Author)
 
 	// Patience limits the retries after a failed connection, and Election the wait for a leader. With several servers
 	// (Turn lists them), a failed connection may mean that the leader has just died.
@@ -30,22 +31,22 @@ func NewClient(c *cli.Context) *api.Client {
 	}
 
 	// Labelled is called for each stale response, and Waiting while the client retries.
-	client.Stale = c.Bool("stale")
+	client.Stale = cmd.Bool("stale")
 	var once sync.Once
 	client.Labelled = func(sequence string) {
 		once.Do(func() {
-			Notef(c, "stale: read from one node's local state, up to its change number %s", sequence)
+			Notef(cmd, "stale: read from one node's local state, up to its change number %s", sequence)
 		})
 	}
-	client.Waiting = warnWaiting(c.App.ErrWriter)
+	client.Waiting = warnWaiting(cmd.ErrWriter)
 	return client
 }
 
 // NamesServer reports whether a flag, a variable or a token says which server to use.
-func NamesServer(c *cli.Context) bool {
+func NamesServer(cmd *cli.Command) bool {
 	// A token can list its cluster's servers, which then replace the default address.
 	defaultServers := api.New("").Servers.String()
-	return flags.Servers(c) != "" || flags.Client(c).Servers.String() != defaultServers
+	return flags.Servers(cmd) != "" || flags.Client(cmd).Servers.String() != defaultServers
 }
 
 // warnWaiting returns a callback that prints one warning per outage. It stays silent for the first seconds, which
@@ -76,15 +77,17 @@ func warnWaiting(w io.Writer) func(error) {
 
 // RetryingClient returns a client for long-running commands, which retries for a minute so that it survives a
 // server restart.
-func RetryingClient(c *cli.Context) *api.Client {
-	client := NewClient(c)
+func RetryingClient(cmd *cli.Command) *api.Client {
+	client := NewClient(cmd)
 	client.Patience = time.Minute
 	return client
 }
 
 // FetchSpace fetches a version of a space from the server; 0 is the latest.
-func FetchSpace(c *cli.Context, client *api.Client, name string, version int) (*loop.Space, error) {
-	return request.FetchSpace(c.Context, client, name, version)
+func FetchSpace(
+	ctx context.Context, cmd *cli.Command, client *api.Client, name string, version int,
+) (*loop.Space, error) {
+	return request.FetchSpace(ctx, client, name, version)
 }
 
 // SequenceMeaning defines the word sequence, in output that has one.

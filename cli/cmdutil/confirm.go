@@ -8,13 +8,13 @@ import (
 	"os"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // Interactive reports whether a user at a terminal can answer a question.
-func Interactive(c *cli.Context) bool {
-	in, ok := c.App.Reader.(*os.File)
-	return ok && IsTerminal(in) && IsTerminal(c.App.ErrWriter)
+func Interactive(cmd *cli.Command) bool {
+	in, ok := cmd.Reader.(*os.File)
+	return ok && IsTerminal(in) && IsTerminal(cmd.ErrWriter)
 }
 
 // Confirm asks a question, and treats anything but yes as no.

@@ -1,11 +1,12 @@
 package cmdutil
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 )
@@ -13,7 +14,9 @@ import (
 // Spaces and policies share their put, show and list commands. The parameter kind is "space" or "policy".
 
 // PutCommand returns a put command that reads a document and passes it to put. details is added to its help.
-func PutCommand(kind, details string, flags []cli.Flag, put func(c *cli.Context, text []byte) error) *cli.Command {
+func PutCommand(
+	kind, details string, flags []cli.Flag, put func(ctx context.Context, cmd *cli.Command, text []byte) error,
+) *cli.Command {
 	return &cli.Command{
 		Name:      "put",
 		Usage:     "create or update a " + kind + " from a YAML or JSON file",
@@ -25,12 +28,12 @@ Validation errors include the line and column.%[2]s
 Example:
    hone %[1]s put %[1]s.yaml`, kind, details),
 		Flags: flags,
-		Action: OneArg("FILE", func(c *cli.Context, path string) error {
-			text, err := ReadDocument(c, path)
+		Action: OneArg("FILE", func(ctx context.Context, cmd *cli.Command, path string) error {
+			text, err := ReadDocument(cmd, path)
 			if err != nil {
 				return err
 			}
-			return put(c, text)
+			return put(ctx, cmd, text)
 		}),
 	}
 }
@@ -55,7 +58,7 @@ func ShowCommand(kind string) *cli.Command {
 	get := (*api.Client).ShowSpace
 	if kind == "policy" { // NAME is required: there are always several policies, because some are built in
 		argsUsage = "NAME[@VERSION]"
-		argument = versionedArgument
+		argument = func(_ context.Context, cmd *cli.Command) (string, int, error) { return versionedArgument(cmd) }
 		get = (*api.Client).ShowPolicy
 	}
 
@@ -67,13 +70,13 @@ func ShowCommand(kind string) *cli.Command {
 
 Example:
    hone %[1]s show shapes > %[1]s.yaml`, kind),
-		Action: func(c *cli.Context) error {
-			name, version, err := argument(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			name, version, err := argument(ctx, cmd)
 			if err != nil {
 				return err
 			}
-			d, err := get(NewClient(c), c.Context, name, version)
-			return ShowResult(c, d, err, func(w io.Writer, d *api.Definition) {
+			d, err := get(NewClient(cmd), ctx, name, version)
+			return ShowResult(cmd, d, err, func(w io.Writer, d *api.Definition) {
 				fmt.Fprintln(w, strings.TrimSuffix(d.Document, "\n"))
 			})
 		},

@@ -9,9 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/generation/request"
 	"hone/spec/usage"
@@ -30,42 +31,44 @@ const (
 )
 
 // OnUsageError rewrites an error from the flag library as a usage error.
-func OnUsageError(c *cli.Context, err error, _ bool) error {
+func OnUsageError(_ context.Context, cmd *cli.Command, err error, _ bool) error {
 	message := err.Error()
 	if name, ok := strings.CutPrefix(message, "flag provided but not defined: -"); ok {
-		message = "there is no flag --" + strings.TrimLeft(name, "-")
-		if s := cli.SuggestFlag(c.Command.Flags, name, false); s != "" {
+		message = "there is no flag --" + name
+		if s := cli.SuggestFlag(cmd.Flags, name, false); s != "" {
 			message += ". Did you mean " + s + "?"
 		}
+	} else if name, ok := strings.CutPrefix(message, missingValue); ok {
+		message = missingValue + strings.TrimLeft(name, "-")
 	} else if m := badValue.FindStringSubmatch(message); m != nil {
-		message = fmt.Sprintf("--%s: %s is not %s", m[2], m[1], expectedValue(c.Command.Flags, m[2]))
+		message = describeBadValue(cmd.Flags, m[2], m[1])
 	}
-	return usage.Errorf("%s (see %s --help)", message, c.Command.HelpName)
+	return usage.Errorf("%s (see %s --help)", message, cmd.FullName())
 }
 
 // badValue matches the flag library's error for a value that does not parse. Its groups are the value and the flag.
 var badValue = regexp.MustCompile(`^invalid value (".*") for flag -([\w-]+): `)
 
-// expectedValue describes the values that a flag accepts.
-func expectedValue(flags []cli.Flag, name string) string {
-	for _, f := range flags {
-		if !slices.Contains(f.Names(), name) {
-			continue
-		}
+// missingValue precedes the flag's name in the library's error for a flag at the end of the command line.
+const missingValue = "flag needs an argument: -"
 
-		switch f.(type) {
-		case *cli.IntFlag, *cli.Int64Flag:
-			return "a whole number"
-		case *cli.Uint64Flag:
-			return "a non-negative whole number"
-		case *cli.Float64Flag:
-			return "a number"
-		case *cli.DurationFlag:
-			return "a duration, such as 90s or 5m"
-		}
+// describeBadValue returns the message for a quoted value that the named flag cannot parse.
+func describeBadValue(flags []cli.Flag, name, value string) string {
+	flag, _ := lists.First(flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
+	expected := "a valid value"
+	switch flag.(type) {
+	case *cli.BoolFlag:
+		return fmt.Sprintf("invalid boolean value %s for -%s: parse error", value, name)
+	case *cli.IntFlag, *cli.Int64Flag:
+		expected = "a whole number"
+	case *cli.Uint64Flag:
+		expected = "a non-negative whole number"
+	case *cli.FloatFlag:
+		expected = "a number"
+	case *cli.DurationFlag:
+		expected = "a duration, such as 90s or 5m"
 	}
-
-	return "a valid value"
+	return fmt.Sprintf("--%s: %s is not %s", name, value, expected)
 }
 
 // SilentExit is an error that only sets the exit code, because the command or a child process has already reported

@@ -3,7 +3,7 @@ package cmdutil
 import (
 	"cmp"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/api/author"
@@ -14,10 +14,10 @@ import (
 
 // RequireFlags returns a usage error if one of the flags is missing. The library's own check returns an error that
 // cannot be distinguished from a failure.
-func RequireFlags(c *cli.Context, flags ...string) error {
+func RequireFlags(cmd *cli.Command, flags ...string) error {
 	for _, f := range flags {
-		if !c.IsSet(f) {
-			return Misusef(c, "needs --%s", f)
+		if !cmd.IsSet(f) {
+			return Misusef(cmd, "needs --%s", f)
 		}
 	}
 	return nil
@@ -25,8 +25,8 @@ func RequireFlags(c *cli.Context, flags ...string) error {
 
 // RejectFlags returns a usage error for the first of the flags that is set. The message continues with problem after
 // the flag's name.
-func RejectFlags(c *cli.Context, problem string, flags ...string) error {
-	if flag, ok := lists.First(flags, c.IsSet); ok {
+func RejectFlags(cmd *cli.Command, problem string, flags ...string) error {
+	if flag, ok := lists.First(flags, cmd.IsSet); ok {
 		return usage.Errorf("--%s%s", flag, problem)
 	}
 	return nil
@@ -46,7 +46,7 @@ func AuthorFlag() cli.Flag {
 		Name:        "author",
 		Usage:       "the `NAME` to record as the author",
 		DefaultText: "your login name",
-		EnvVars:     []string{"HONE_AUTHOR"},
+		Sources:     cli.EnvVars("HONE_AUTHOR"),
 	}
 }
 
@@ -54,8 +54,8 @@ func AuthorFlag() cli.Flag {
 func WithAuditFlags(own ...cli.Flag) []cli.Flag { return append(own, AuditFlags()...) }
 
 // AuditInfo returns the author and reason from the flags. The author defaults to the login name.
-func AuditInfo(c *cli.Context) api.Steer {
-	return api.Steer{Author: cmp.Or(c.String("author"), author.Default()), Reason: c.String("reason")}
+func AuditInfo(cmd *cli.Command) api.Steer {
+	return api.Steer{Author: cmp.Or(cmd.String("author"), author.Default()), Reason: cmd.String("reason")}
 }
 
 // EvalSetFlag returns the flag --eval-set of a command that compares models. preferred describes its default.

@@ -2,9 +2,10 @@ package cmdutil
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/flags"
@@ -18,11 +19,11 @@ const GatesUsage = "comma-separated, with parameters as in 'format,{artifacts: {
 
 // FalseRejectionsFlag returns the flag --false-rejections.
 func FalseRejectionsFlag(defaultText string) cli.Flag {
-	return &cli.Float64Flag{
+	return &cli.FloatFlag{
 		Name:        "false-rejections",
 		Usage:       "the `SHARE` of valid samples that the calibrated gates may reject",
 		DefaultText: defaultText,
-		Action: func(_ *cli.Context, share float64) error {
+		Action: func(_ context.Context, _ *cli.Command, share float64) error {
 			if share == 0 || (&loop.Gating{FalseRejections: share}).Validate(nil) != nil {
 				return usage.Errorf(
 					"--false-rejections is a share from 0.000001 to 0.5, such as 0.001 for 0.1%%, not %v", share)

@@ -1,7 +1,9 @@
 package cmdutil
 
 import (
-	"github.com/urfave/cli/v2"
+	"context"
+
+	"github.com/urfave/cli/v3"
 
 	"hone/dataio/importing"
 	"hone/internal/humanize"
@@ -10,7 +12,8 @@ import (
 // RunImport runs an import and shows its two phases, one at a time: uploadBar while samples are read and sent, and then
 // serverProgress while the server packs them. A retry returns to the first phase, with a new uploadBar.
 func RunImport(
-	c *cli.Context, job *importing.Import, source *importing.Source, serverProgress *OperationProgress,
+	ctx context.Context, cmd *cli.Command,
+	job *importing.Import, source *importing.Source, serverProgress *OperationProgress,
 ) (*importing.Result, error) {
 	var uploadBar *ProgressBar
 	closeBar := func() {
@@ -23,11 +26,11 @@ func RunImport(
 	// packing is true while the server works on the samples, which it continues after an interrupt. Before that, an
 	// interrupt abandons the import.
 	packing := false
-	out, err := job.Run(c.Context, source, importing.Progress{
+	out, err := job.Run(ctx, source, importing.Progress{
 		Read: func(samples, total int64) {
 			if uploadBar == nil {
 				serverProgress.Stop()
-				uploadBar = NewProgressBar(c.App.ErrWriter, "samples read", total)
+				uploadBar = NewProgressBar(cmd.ErrWriter, "samples read", total)
 				packing = false
 			}
 			uploadBar.Set(samples)
@@ -35,19 +38,19 @@ func RunImport(
 		Packing: func(samples int64) {
 			closeBar()
 			packing = true
-			Notef(c, "Hashing and packing %s.", humanize.Count(samples, "sample"))
+			Notef(cmd, "Hashing and packing %s.", humanize.Count(samples, "sample"))
 		},
 		Retrying: func(cause error) {
-			Notef(c,
+			Notef(cmd,
 				"The server is missing some samples, possibly after a leader change (%v): sending them again.", cause)
 		},
 	})
 
 	closeBar()
 	if packing {
-		serverProgress.Close()
-	} else if c.Context.Err() != nil {
-		Notef(c,
+		serverProgress.Close(ctx)
+	} else if ctx.Err() != nil {
+		Notef(cmd,
 			"Interrupted; nothing was imported. The same command sends only what the server does not have yet.")
 	}
 	return out, err

@@ -1,12 +1,13 @@
 package cmdutil
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -14,7 +15,7 @@ import (
 
 // OperationProgress shows the progress of a long-running operation on the server.
 type OperationProgress struct {
-	c           *cli.Context
+	cmd         *cli.Command
 	bar         *ProgressBar
 	last        api.Operation
 	lastPrinted time.Time
@@ -27,9 +28,9 @@ type OperationProgress struct {
 
 // OperationClient returns a retrying client that shows the progress of its operations. The caller must close the
 // progress display.
-func OperationClient(c *cli.Context) (*api.Client, *OperationProgress) {
-	client := RetryingClient(c)
-	o := &OperationProgress{c: c, lastPrinted: time.Now()}
+func OperationClient(cmd *cli.Command) (*api.Client, *OperationProgress) {
+	client := RetryingClient(cmd)
+	o := &OperationProgress{cmd: cmd, lastPrinted: time.Now()}
 	client.Working = o.update
 
 	warn := client.Waiting
@@ -58,9 +59,9 @@ func (o *OperationProgress) explainRestart() {
 
 	switch {
 	case o.failure == "":
-		Notef(o.c, "The server restarted or the leader changed: the operation starts again, and nothing is lost.")
+		Notef(o.cmd, "The server restarted or the leader changed: the operation starts again, and nothing is lost.")
 	case o.failure != o.reported:
-		Notef(o.c, "The operation starts again, and nothing is lost. The server said: %s.", o.failure)
+		Notef(o.cmd, "The operation starts again, and nothing is lost. The server said: %s.", o.failure)
 	}
 	o.reported = o.failure
 	o.failure = ""
@@ -77,7 +78,7 @@ func (o *OperationProgress) update(op api.Operation) {
 	switch {
 	case op.Of > 0:
 		if o.bar == nil {
-			o.bar = NewProgressBar(o.c.App.ErrWriter, "samples done", op.Of)
+			o.bar = NewProgressBar(o.cmd.ErrWriter, "samples done", op.Of)
 		}
 		o.bar.Set(op.Done)
 	case op.Done > 0 && time.Since(o.lastPrinted) >= PlainProgressInterval:
@@ -89,7 +90,7 @@ func (o *OperationProgress) update(op api.Operation) {
 		case "withdraw-assets":
 			unit = "samples withdrawn"
 		}
-		fmt.Fprintln(o.c.App.ErrWriter, humanize.Thousands(op.Done), unit)
+		fmt.Fprintln(o.cmd.ErrWriter, humanize.Thousands(op.Done), unit)
 	}
 }
 
@@ -101,12 +102,12 @@ func (o *OperationProgress) Stop() {
 	}
 }
 
-// Close stops the display. After an interrupt, it tells the user that the operation continues on the server.
-func (o *OperationProgress) Close() {
+// Close stops the display. If ctx has ended, it tells the user that the operation continues on the server.
+func (o *OperationProgress) Close(ctx context.Context) {
 	o.Stop()
-	if o.c.Context.Err() != nil {
-		Notef(o.c,
+	if ctx.Err() != nil {
+		Notef(o.cmd,
 			"Interrupted. The operation continues on the server: hone operation list shows its progress, and the same command reattaches to it.")
-		Notef(o.c, "If the leader fails first, the operation stops: repeat the command unless it is listed as done.")
+		Notef(o.cmd, "If the leader fails first, the operation stops: repeat the command unless it is listed as done.")
 	}
 }

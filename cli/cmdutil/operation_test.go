@@ -1,20 +1,19 @@
 package cmdutil
 
 import (
-	"flag"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 )
 
 func TestARestartedOperationIsExplainedByItsCause(t *testing.T) {
 	var said strings.Builder
-	progress := &OperationProgress{c: cli.NewContext(&cli.App{ErrWriter: &said}, flag.NewFlagSet("", 0), nil)}
+	progress := &OperationProgress{cmd: &cli.Command{ErrWriter: &said}}
 	attempt := func(number int64) { progress.update(api.Operation{ID: "import", Began: time.Unix(number, 0)}) }
 
 	for number := range int64(3) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -30,32 +30,33 @@ func OutputFlag() cli.Flag {
 		Aliases: []string{"o"},
 		Usage:   "the output `FORMAT`: table, json or yaml",
 		Value:   OutputTable,
+		Local:   true,
 	}
 }
 
 // Show prints value as JSON or YAML if --output requests that, and calls plain otherwise.
-func Show(c *cli.Context, value any, plain func(w io.Writer)) error {
-	switch c.String("output") {
+func Show(cmd *cli.Command, value any, plain func(w io.Writer)) error {
+	switch cmd.String("output") {
 	case OutputJSON:
-		return writeJSON(c.App.Writer, value)
+		return writeJSON(cmd.Writer, value)
 	case OutputYAML:
-		return humanize.WriteYAML(c.App.Writer, value)
+		return humanize.WriteYAML(cmd.Writer, value)
 	}
-	plain(c.App.Writer)
+	plain(cmd.Writer)
 	return nil
 }
 
 // ShowResult prints the result of a request like Show, or returns err if the request failed.
-func ShowResult[T any](c *cli.Context, result T, err error, plain func(io.Writer, *T)) error {
+func ShowResult[T any](cmd *cli.Command, result T, err error, plain func(io.Writer, *T)) error {
 	if err != nil {
 		return err
 	}
-	return Show(c, result, func(w io.Writer) { plain(w, &result) })
+	return Show(cmd, result, func(w io.Writer) { plain(w, &result) })
 }
 
 // ShowList is [ShowResult] for a list. In JSON and YAML, a nil list is printed as an empty one.
-func ShowList[T any](c *cli.Context, list []T, err error, plain func(io.Writer, []T)) error {
-	return ShowResult(c, OrEmpty(list), err, func(w io.Writer, list *[]T) { plain(w, *list) })
+func ShowList[T any](cmd *cli.Command, list []T, err error, plain func(io.Writer, []T)) error {
+	return ShowResult(cmd, OrEmpty(list), err, func(w io.Writer, list *[]T) { plain(w, *list) })
 }
 
 // writeJSON writes value on one line, so that the last line of output is always a complete result.
@@ -166,8 +167,8 @@ func CountNoun[T int | int64 | uint64](n T, singular string) string {
 func Digits[T int | int64 | uint64](n T) string { return fmt.Sprint(n) }
 
 // Notef prints a line on stderr, so that stdout has only the command's result.
-func Notef(c *cli.Context, format string, args ...any) {
-	fmt.Fprintln(c.App.ErrWriter, fmt.Sprintf(format, args...))
+func Notef(cmd *cli.Command, format string, args ...any) {
+	fmt.Fprintln(cmd.ErrWriter, fmt.Sprintf(format, args...))
 }
 
 // RoundOf formats a campaign's round as "3 of 12", or as "3" if last is 0.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
 
@@ -133,13 +133,13 @@ func IsTerminal(w io.Writer) bool {
 const PlainProgressInterval = 5 * time.Second
 
 // WithElapsed runs do, and shows the elapsed time on a terminal if do takes long.
-func WithElapsed(c *cli.Context, label string, do func(ctx context.Context) error) error {
-	if !IsTerminal(c.App.ErrWriter) {
-		return do(c.Context)
+func WithElapsed(ctx context.Context, cmd *cli.Command, label string, do func(ctx context.Context) error) error {
+	if !IsTerminal(cmd.ErrWriter) {
+		return do(ctx)
 	}
 
 	done := make(chan error, 1)
-	go func() { done <- do(c.Context) }()
+	go func() { done <- do(ctx) }()
 	start := time.Now()
 	printed := false
 	tick := time.NewTicker(time.Second)
@@ -149,13 +149,13 @@ func WithElapsed(c *cli.Context, label string, do func(ctx context.Context) erro
 		select {
 		case err := <-done:
 			if printed {
-				fmt.Fprint(c.App.ErrWriter, "\r\x1b[K") // erase the line
+				fmt.Fprint(cmd.ErrWriter, "\r\x1b[K") // erase the line
 			}
 			return err
 		case <-tick.C:
 			if elapsed := time.Since(start); elapsed > 2*time.Second {
 				printed = true
-				fmt.Fprintf(c.App.ErrWriter, "\r%s, %.0f s", label, elapsed.Seconds())
+				fmt.Fprintf(cmd.ErrWriter, "\r%s, %.0f s", label, elapsed.Seconds())
 			}
 		}
 	}

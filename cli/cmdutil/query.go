@@ -4,16 +4,16 @@ import (
 	"context"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 )
 
 // Query returns the action of a command that has no arguments, and prints the response to one request.
 func Query[T any](request func(*api.Client, context.Context) (T, error), plain func(io.Writer, *T)) cli.ActionFunc {
-	return NoArgs(func(c *cli.Context) error {
-		result, err := request(NewClient(c), c.Context)
-		return ShowResult(c, result, err, plain)
+	return NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+		result, err := request(NewClient(cmd), ctx)
+		return ShowResult(cmd, result, err, plain)
 	})
 }
 
@@ -21,8 +21,8 @@ func Query[T any](request func(*api.Client, context.Context) (T, error), plain f
 func QueryList[T any](
 	request func(*api.Client, context.Context) ([]T, error), plain func(io.Writer, []T),
 ) cli.ActionFunc {
-	return NoArgs(func(c *cli.Context) error {
-		list, err := request(NewClient(c), c.Context)
-		return ShowList(c, list, err, plain)
+	return NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+		list, err := request(NewClient(cmd), ctx)
+		return ShowList(cmd, list, err, plain)
 	})
 }

@@ -1,10 +1,11 @@
 package datacmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -19,23 +20,23 @@ func DatasetCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "dataset",
 		Usage: "list, export and publish datasets (immutable, named sets of samples)",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:        "list",
 				Usage:       "list datasets with their latest version, or all versions of one dataset",
 				ArgsUsage:   "[NAME]",
 				Description: "Example:\n   hone dataset list",
-				Action: func(c *cli.Context) error {
-					if c.NArg() == 0 {
-						datasets, err := cmdutil.NewClient(c).Datasets(c.Context)
-						return cmdutil.ShowList(c, datasets, err, writeDatasets)
+				Action: func(ctx context.Context, cmd *cli.Command) error {
+					if cmd.NArg() == 0 {
+						datasets, err := cmdutil.NewClient(cmd).Datasets(ctx)
+						return cmdutil.ShowList(cmd, datasets, err, writeDatasets)
 					}
-					args, err := cmdutil.Arguments(c, "NAME")
+					args, err := cmdutil.Arguments(cmd, "NAME")
 					if err != nil {
 						return err
 					}
-					versions, err := cmdutil.NewClient(c).DatasetVersions(c.Context, args[0])
-					return cmdutil.ShowList(c, versions, err, writeDatasets)
+					versions, err := cmdutil.NewClient(cmd).DatasetVersions(ctx, args[0])
+					return cmdutil.ShowList(cmd, versions, err, writeDatasets)
 				},
 			},
 			{
@@ -59,21 +60,21 @@ Example:
 	}
 }
 
-func showDataset(c *cli.Context) error {
-	d, err := namedDataset(c)
+func showDataset(ctx context.Context, cmd *cli.Command) error {
+	d, err := namedDataset(ctx, cmd)
 	if err != nil {
 		return err
 	}
 
 	// Finding the samples that another split shares would read every digest.
-	provenance, err := cmdutil.NewClient(c).Provenance(c.Context, d.Name, d.Version, false /* shared */)
+	provenance, err := cmdutil.NewClient(cmd).Provenance(ctx, d.Name, d.Version, false /* shared */)
 	if err != nil {
-		cmdutil.Notef(c, "The provenance of its samples is currently unavailable: %v", err)
+		cmdutil.Notef(cmd, "The provenance of its samples is currently unavailable: %v", err)
 	}
 
 	made := provenance.Made // sample counts by generator version, settings and gates
 	shown := cmdutil.ShownDataset{Dataset: d, Made: made, GateSetups: provenance.GateSetups}
-	return cmdutil.Show(c, shown, func(w io.Writer) {
+	return cmdutil.Show(cmd, shown, func(w io.Writer) {
 		// Labels and values alternate. WriteFields omits a pair whose value is empty.
 		fields := []string{
 			"dataset", d.Name,
@@ -103,8 +104,8 @@ func showDataset(c *cli.Context) error {
 }
 
 // namedDataset fetches the dataset version that the single argument names.
-func namedDataset(c *cli.Context) (api.Dataset, error) {
-	args, err := cmdutil.Arguments(c, "NAME[@VERSION]")
+func namedDataset(ctx context.Context, cmd *cli.Command) (api.Dataset, error) {
+	args, err := cmdutil.Arguments(cmd, "NAME[@VERSION]")
 	if err != nil {
 		return api.Dataset{}, err
 	}
@@ -112,7 +113,7 @@ func namedDataset(c *cli.Context) (api.Dataset, error) {
 	if err != nil {
 		return api.Dataset{}, err
 	}
-	return cmdutil.NewClient(c).Dataset(c.Context, name, version)
+	return cmdutil.NewClient(cmd).Dataset(ctx, name, version)
 }
 
 func writeDatasets(w io.Writer, list []api.Dataset) {

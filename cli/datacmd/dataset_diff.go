@@ -1,12 +1,13 @@
 package datacmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -25,21 +26,21 @@ func datasetDiffCommand() *cli.Command {
 
 Example:
    hone dataset diff loop@3 loop@4`,
-		Action: func(c *cli.Context) error {
-			name, version, second, err := twoVersions(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			name, version, second, err := twoVersions(ctx, cmd)
 			if err != nil {
 				return err
 			}
-			d, err := cmdutil.RetryingClient(c).DiffDatasets(c.Context, name, version, second)
-			return cmdutil.ShowResult(c, d, err, writeDatasetDiff)
+			d, err := cmdutil.RetryingClient(cmd).DiffDatasets(ctx, name, version, second)
+			return cmdutil.ShowResult(cmd, d, err, writeDatasetDiff)
 		},
 	}
 }
 
 // twoVersions parses the two dataset arguments. If the first has no version, it resolves to the latest. The second is
 // only validated, because DiffDatasets takes it as text.
-func twoVersions(c *cli.Context) (name string, version int, second string, err error) {
-	args, err := cmdutil.Arguments(c, "A", "B")
+func twoVersions(ctx context.Context, cmd *cli.Command) (name string, version int, second string, err error) {
+	args, err := cmdutil.Arguments(cmd, "A", "B")
 	if err != nil {
 		return "", 0, "", err
 	}
@@ -52,7 +53,7 @@ func twoVersions(c *cli.Context) (name string, version int, second string, err e
 		return "", 0, "", err
 	}
 	if version == 0 {
-		d, err := cmdutil.NewClient(c).Dataset(c.Context, name, 0)
+		d, err := cmdutil.NewClient(cmd).Dataset(ctx, name, 0)
 		return name, d.Version, args[1], err
 	}
 	return name, version, args[1], nil

@@ -2,11 +2,12 @@ package datacmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -32,18 +33,18 @@ use hone model compare.
 
 Example:
    hone dataset impact loop@3 loop@4`,
-		Action: func(c *cli.Context) error {
-			name, version, second, err := twoVersions(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			name, version, second, err := twoVersions(ctx, cmd)
 			if err != nil {
 				return err
 			}
-			d, err := cmdutil.RetryingClient(c).DatasetImpact(c.Context, name, version, api.ImpactOptions{
+			d, err := cmdutil.RetryingClient(cmd).DatasetImpact(ctx, name, version, api.ImpactOptions{
 				With:       second,
-				Line:       c.String("model"),
-				EvalSet:    c.String("eval-set"),
+				Line:       cmd.String("model"),
+				EvalSet:    cmd.String("eval-set"),
 				PreferReal: true,
 			})
-			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.DatasetImpact) {
+			return cmdutil.ShowResult(cmd, d, err, func(w io.Writer, d *api.DatasetImpact) {
 				cmdutil.WriteFields(w,
 					d.A, "trained "+humanize.List(d.Models[0]),
 					d.B, "trained "+humanize.List(d.Models[1]),
@@ -53,7 +54,7 @@ Example:
 
 				// With one model per version, an interval would omit the variation between runs.
 				hasRuns := len(d.Models[0])+len(d.Models[1]) > 2
-				writeImpact(w, d, c.Bool("all"), hasRuns)
+				writeImpact(w, d, cmd.Bool("all"), hasRuns)
 			})
 		},
 	}

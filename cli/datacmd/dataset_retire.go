@@ -1,10 +1,11 @@
 package datacmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -22,12 +23,14 @@ func retireDatasetCommand() *cli.Command {
 
 Example:
    hone dataset retire loop@3 --reason "half of the labels are mirrored"`,
-		Action: cmdutil.OnVersioned("NAME@VERSION", func(c *cli.Context, name string, version int) error {
+		Action: cmdutil.OnVersioned("NAME@VERSION", func(
+			ctx context.Context, cmd *cli.Command, name string, version int,
+		) error {
 			if version == 0 {
 				return usage.Errorf("a version of %s is required, such as %s@1", name, name)
 			}
-			d, err := cmdutil.NewClient(c).RetireDataset(c.Context, name, version, cmdutil.AuditInfo(c))
-			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.Dataset) {
+			d, err := cmdutil.NewClient(cmd).RetireDataset(ctx, name, version, cmdutil.AuditInfo(cmd))
+			return cmdutil.ShowResult(cmd, d, err, func(w io.Writer, d *api.Dataset) {
 				fmt.Fprintf(w, "dataset %s@%d: %s\n", d.Name, d.Version, humanize.Printable(d.Advisory))
 			})
 		}),

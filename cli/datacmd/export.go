@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -76,39 +76,39 @@ Examples:
 	}
 }
 
-func runExport(c *cli.Context) error {
-	options, err := readExportOptions(c)
+func runExport(ctx context.Context, cmd *cli.Command) error {
+	options, err := readExportOptions(cmd)
 	if err != nil {
 		return err
 	}
 
-	dataset, err := namedDataset(c)
+	dataset, err := namedDataset(ctx, cmd)
 	if err != nil {
 		return err
 	}
-	options.OmitWithdrawn = !strings.Contains(c.Args().First(), "@")
-	description, err := exportDataset(c.Context, cmdutil.RetryingClient(c), dataset, options, c.App.ErrWriter)
+	options.OmitWithdrawn = !strings.Contains(cmd.Args().First(), "@")
+	description, err := exportDataset(ctx, cmdutil.RetryingClient(cmd), dataset, options, cmd.ErrWriter)
 	if err != nil {
 		return err
 	}
-	return cmdutil.Show(c, description, func(w io.Writer) { writeExported(w, description) })
+	return cmdutil.Show(cmd, description, func(w io.Writer) { writeExported(w, description) })
 }
 
-func readExportOptions(c *cli.Context) (export.Options, error) {
+func readExportOptions(cmd *cli.Command) (export.Options, error) {
 	options := export.Options{
-		Dir:          c.String("to"),
-		Format:       c.String("format"),
-		ShardSamples: c.Int("shard-samples"),
-		ShardBytes:   int64(c.Int("shard-size")) << 20,
-		Order:        c.String("order"),
-		OrderSeed:    c.Int64("order-seed"),
-		ShardBy:      c.String("shard-by"),
+		Dir:          cmd.String("to"),
+		Format:       cmd.String("format"),
+		ShardSamples: cmd.Int("shard-samples"),
+		ShardBytes:   int64(cmd.Int("shard-size")) << 20,
+		Order:        cmd.String("order"),
+		OrderSeed:    cmd.Int64("order-seed"),
+		ShardBy:      cmd.String("shard-by"),
 	}
-	if err := cmdutil.RequireFlags(c, "to"); err != nil {
+	if err := cmdutil.RequireFlags(cmd, "to"); err != nil {
 		return options, err
 	}
 
-	if c.IsSet("shard-samples") && options.ShardSamples == 0 {
+	if cmd.IsSet("shard-samples") && options.ShardSamples == 0 {
 		return options, usage.Errorf("--shard-samples must be at least 1")
 	}
 	if err := options.Validate(); err != nil {

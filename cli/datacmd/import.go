@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -86,6 +86,7 @@ Examples:
 				Name:        "members",
 				Usage:       "treat only these `WORDS` as member names in a folder: with seg, x.seg.png is the member seg.png of x; '' for none",
 				DefaultText: "inferred from the folder",
+				Config:      cli.StringConfig{TrimSpace: true},
 			},
 		}, tableinput.ReadFlags()...),
 		Action: cmdutil.OneArg("PATH", importPathAsDataset),
@@ -93,18 +94,18 @@ Examples:
 }
 
 // importPathAsDataset checks the flags, imports the folder or table at path, and prints the result.
-func importPathAsDataset(c *cli.Context, path string) error {
+func importPathAsDataset(ctx context.Context, cmd *cli.Command, path string) error {
 	// --name is required. --space defaults to the server's only space.
-	if err := cmdutil.RequireSpace(c, "name"); err != nil {
+	if err := cmdutil.RequireSpace(ctx, cmd, "name"); err != nil {
 		return err
 	}
 
 	request := api.Import{
-		Space:     c.String("space"),
-		Split:     c.String("split"),
-		Origin:    c.String("origin"),
-		Protected: c.Bool("protected"),
-		ExpiresIn: c.String("expires"),
+		Space:     cmd.String("space"),
+		Split:     cmd.String("split"),
+		Origin:    cmd.String("origin"),
+		Protected: cmd.Bool("protected"),
+		ExpiresIn: cmd.String("expires"),
 	}
 	if _, err := period.Parse("--expires", request.ExpiresIn); err != nil {
 		return usage.Errorf("%v", err)
@@ -113,14 +114,14 @@ func importPathAsDataset(c *cli.Context, path string) error {
 		return err
 	}
 
-	client, serverProgress := cmdutil.OperationClient(c)
-	job, err := importing.Begin(c.Context, client, c.String("name"), request)
+	client, serverProgress := cmdutil.OperationClient(cmd)
+	job, err := importing.Begin(ctx, client, cmd.String("name"), request)
 	if err != nil {
 		return err
 	}
 
 	renames := map[string]string{}
-	for _, text := range c.StringSlice("as") {
+	for _, text := range cmd.StringSlice("as") {
 		name, newName, ok := strings.Cut(text, "=")
 		if !ok || name == "" || newName == "" {
 			return usage.Errorf("--as is MEMBER=NAME, such as png=image.png, not %q", text)
@@ -129,14 +130,14 @@ func importPathAsDataset(c *cli.Context, path string) error {
 	}
 
 	// The source is opened after Begin, which fetches the space whose factors the examples name.
-	source, err := importing.Open(c.Context, path, job.Space, importing.Options{
-		Root:    c.String("root"),
-		Path:    c.String("path"),
-		ID:      c.String("id"),
-		Ignore:  tableinput.Ignored(c),
-		Members: memberWords(c),
+	source, err := importing.Open(ctx, path, job.Space, importing.Options{
+		Root:    cmd.String("root"),
+		Path:    cmd.String("path"),
+		ID:      cmd.String("id"),
+		Ignore:  tableinput.Ignored(cmd),
+		Members: memberWords(cmd),
 		Rename:  renames,
-		Read:    ExampleTable(c, job.Space),
+		Read:    ExampleTable(cmd, job.Space),
 	})
 	if optionErr, ok := errors.AsType[*importing.OptionError](err); ok {
 		return usage.Errorf("%v", optionErr)
@@ -147,26 +148,28 @@ func importPathAsDataset(c *cli.Context, path string) error {
 	}
 	defer source.Close()
 
-	cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
-	result, err := cmdutil.RunImport(c, job, source, serverProgress)
+	cmdutil.WriteLines(cmd.ErrWriter, source.Notes)
+	result, err := cmdutil.RunImport(ctx, cmd, job, source, serverProgress)
 	if err != nil {
 		return err
 	}
 
 	if request.Split == sample.Evaluation.String() || request.Protected {
 		if err := project.RecordImport(path, source.Paths); err != nil {
-			cmdutil.Notef(c, "Warning: to keep these files from a fleet, list them under ignore in hone.yaml: %v", err)
+			cmdutil.Notef(cmd, "Warning: to keep these files from a fleet, list them under ignore in hone.yaml: %v",
+				err)
 		}
 	}
 
 	// Look for samples that are also in the other split, which would leak training data into evaluation.
-	provenance, err := cmdutil.NewClient(c).Provenance(c.Context, result.Dataset.Name, result.Dataset.Version, true /* shared */)
+	provenance, err := cmdutil.NewClient(cmd).Provenance(ctx,
+		result.Dataset.Name, result.Dataset.Version, true /* shared */)
 	if err != nil {
-		cmdutil.Notef(c, "It was not compared with the other split (hone dataset verify does): %v", err)
+		cmdutil.Notef(cmd, "It was not compared with the other split (hone dataset verify does): %v", err)
 	}
 
 	result.Shared = provenance.Shared
-	return cmdutil.Show(c, result, func(w io.Writer) {
+	return cmdutil.Show(cmd, result, func(w io.Writer) {
 		writeImported(w, result)
 		cmdutil.WarnOfLeakage(w, &result.Dataset, result.Shared)
 	})
@@ -175,18 +178,18 @@ func importPathAsDataset(c *cli.Context, path string) error {
 // ExampleTable returns a function that reads a table of labelled examples from the file name, or from standard input
 // for "-". The function converts the table to NDJSON in the directory dir.
 func ExampleTable(
-	c *cli.Context, space *loop.Space,
+	cmd *cli.Command, space *loop.Space,
 ) func(ctx context.Context, name, dir string) (*importing.ExampleTable, error) {
 	return func(ctx context.Context, name, dir string) (_ *importing.ExampleTable, err error) {
-		options, closeBar := tableinput.ReadOptions(c)
+		options, closeBar := tableinput.ReadOptions(cmd)
 		defer closeBar()
 
 		options.Name = "stdin"
-		options.Ignore = tableinput.Ignored(c)
+		options.Ignore = tableinput.Ignored(cmd)
 		// Ask for raw rows: rows of JSON as they were written, in the one column RawRowColumn. Their keys cannot be
 		// changed, so --rename (of columns; --as renames members) rules them out. Other formats are never raw.
 		options.RawRows = len(options.Rename) == 0
-		file, err := tableinput.OpenRows(ctx, name, c.App.Reader, dir, space, options)
+		file, err := tableinput.OpenRows(ctx, name, cmd.Reader, dir, space, options)
 		if err != nil {
 			return nil, err
 		}
@@ -222,12 +225,12 @@ func ExampleTable(
 
 // memberWords returns the words of --members. Without the flag it returns nil, which asks the importer to infer them.
 // For an empty flag it returns an empty slice: there are no such words.
-func memberWords(c *cli.Context) []string {
-	if !c.IsSet("members") {
+func memberWords(cmd *cli.Command) []string {
+	if !cmd.IsSet("members") {
 		return nil
 	}
 	words := []string{}
-	for _, list := range c.StringSlice("members") {
+	for _, list := range cmd.StringSlice("members") {
 		words = append(words, strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })...)
 	}
 	return words

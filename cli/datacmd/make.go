@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/campaigncmd"
@@ -159,22 +159,22 @@ Examples:
 				Usage:   "skip the confirmation prompt, which is shown only on a terminal",
 			},
 		}, append(exportFlags(), tableinput.ReadFlags()...)...),
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			m := &makeRun{stderr: c.App.ErrWriter, start: time.Now(), inProject: usesProject(c)}
-			if c.IsSet("from") {
-				return m.produce(c)
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			m := &makeRun{stderr: cmd.ErrWriter, start: time.Now(), inProject: usesProject(ctx, cmd)}
+			if cmd.IsSet("from") {
+				return m.produce(ctx, cmd)
 			}
 			if !m.inProject {
-				return m.execute(c)
+				return m.execute(ctx, cmd)
 			}
 
 			// Host runs the project's server and worker for as long as the function runs.
-			return runcmd.Host(c, func(hosted *runner.Hosted) error {
+			return runcmd.Host(ctx, cmd, func(ctx context.Context, hosted *runner.Hosted) error {
 				m.hosted = *hosted
-				if err := applyProject(c, hosted); err != nil {
+				if err := applyProject(ctx, cmd, hosted); err != nil {
 					return err
 				}
-				return m.execute(c)
+				return m.execute(ctx, cmd)
 			})
 		}),
 	}
@@ -203,41 +203,41 @@ type makeRun struct {
 func (m *makeRun) notef(format string, args ...any) { fmt.Fprintf(m.stderr, format+"\n", args...) }
 
 // execute builds the request from the flags, and runs it.
-func (m *makeRun) execute(c *cli.Context) error {
-	if err := cmdutil.RequireSpace(c, "generator"); err != nil {
+func (m *makeRun) execute(ctx context.Context, cmd *cli.Command) error {
+	if err := cmdutil.RequireSpace(ctx, cmd, "generator"); err != nil {
 		return err
 	}
 
 	var options export.Options
-	if c.IsSet("to") {
+	if cmd.IsSet("to") {
 		var err error
-		options, err = readExportOptions(c)
+		options, err = readExportOptions(cmd)
 		if err != nil {
 			return err
 		}
 	}
 
-	m.client = cmdutil.NewClient(c)
+	m.client = cmdutil.NewClient(cmd)
 
 	// Each step runs only if the earlier ones succeeded.
-	space, err := m.fetchSpace(c)
-	if err == nil && c.IsSet("like") {
-		m.real, err = photos.Find(c.Context, likeSession(c), "--like", c.String("like"), space.Name)
+	space, err := m.fetchSpace(ctx, cmd)
+	if err == nil && cmd.IsSet("like") {
+		m.real, err = photos.Find(ctx, likeSession(ctx, cmd), "--like", cmd.String("like"), space.Name)
 	}
 	if err == nil {
 		m.space = space.Name
-		m.camera, err = planCamera(c, space)
+		m.camera, err = planCamera(cmd, space)
 	}
 	if err == nil {
-		m.request, err = m.newRequest(c, space)
+		m.request, err = m.newRequest(ctx, cmd, space)
 	}
 	if err == nil {
-		err = m.addObjects(c, space)
+		err = m.addObjects(ctx, cmd, space)
 		m.warnOfMasks()
 	}
 	exportsByDefault := m.inProject || (m.hosted.Origin != nil && runner.IsProject())
-	if err == nil && exportsByDefault && !c.IsSet("to") {
-		options, err = defaultExport(c, m.request.Campaign.Name)
+	if err == nil && exportsByDefault && !cmd.IsSet("to") {
+		options, err = defaultExport(cmd, m.request.Campaign.Name)
 	}
 	if err != nil {
 		return err
@@ -251,23 +251,23 @@ func (m *makeRun) execute(c *cli.Context) error {
 		return err
 	}
 
-	confirmed, err := m.confirm(c)
+	confirmed, err := m.confirm(ctx, cmd)
 	if err != nil || !confirmed {
 		return err
 	}
 
 	// From here on, the run outlasts a restart of the server.
-	m.client = cmdutil.RetryingClient(c)
-	return m.generate(c, options)
+	m.client = cmdutil.RetryingClient(cmd)
+	return m.generate(ctx, cmd, options)
 }
 
 // confirm prints the request and its estimate, and asks for confirmation. If the campaign exists, there is no
 // prompt: confirm then applies the new priority and deadline to it and, in a project, resumes it if it was halted.
-func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
+func (m *makeRun) confirm(ctx context.Context, cmd *cli.Command) (start bool, err error) {
 	name := m.request.Campaign.Name
 	remaining := m.request.Campaign.Samples
 
-	existing, err := m.client.Campaign(c.Context, name)
+	existing, err := m.client.Campaign(ctx, name)
 	switch {
 	case err == nil && (!m.request.Is(existing.Document) || existing.From != m.request.From):
 		return false, loop.Conflict("--name", "a different campaign %q already exists; choose another name", name)
@@ -283,7 +283,7 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 		m.out.Renders = photos.RenderCount(&m.request.Campaign)
 	}
 	if m.camera != nil && m.resuming {
-		if err := m.checkExistingCamera(c, &existing); err != nil {
+		if err := m.checkExistingCamera(ctx, cmd, &existing); err != nil {
 			return false, err
 		}
 	}
@@ -292,13 +292,13 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 	if m.resuming {
 		m.notef("Campaign %s already exists, with %s committed; continuing.",
 			name, humanize.Count(existing.Committed, "sample"))
-		if err := m.updateExisting(c, &existing); err != nil {
+		if err := m.updateExisting(ctx, cmd, &existing); err != nil {
 			return false, err
 		}
 
 		// The project's server runs only during this command, so the user cannot resume the campaign separately.
 		if m.inProject && request.Halted(&existing) {
-			if _, err := m.client.ResumeCampaign(c.Context, name, cmdutil.AuditInfo(c)); err != nil {
+			if _, err := m.client.ResumeCampaign(ctx, name, cmdutil.AuditInfo(cmd)); err != nil {
 				return false, err
 			}
 		}
@@ -312,27 +312,27 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 	}
 
 	generator := m.request.Campaign.Generator
-	price := c.Float64("price-per-hour")
+	price := cmd.Float("price-per-hour")
 	if price == 0 {
-		price = request.BudgetPrice(c.Context, m.client, m.request.Campaign.Owner)
+		price = request.BudgetPrice(ctx, m.client, m.request.Campaign.Owner)
 	}
-	estimate, err := m.measure(c.Context, remaining, price)
+	estimate, err := m.measure(ctx, remaining, price)
 	if err != nil {
 		return false, err
 	}
 
 	m.out.Estimate = &estimate
 	m.notef("%s\n%s", estimate.Time(generator), estimate.Cost(price))
-	m.noteDiskSpace(c, estimate.Bytes)
-	if m.resuming || c.Bool("yes") || !cmdutil.Interactive(c) {
+	m.noteDiskSpace(ctx, cmd, estimate.Bytes)
+	if m.resuming || cmd.Bool("yes") || !cmdutil.Interactive(cmd) {
 		return true, nil
 	}
-	return Confirmed(c.App.Reader, m.stderr)
+	return Confirmed(cmd.Reader, m.stderr)
 }
 
 // updateExisting applies the requested priority and deadline to an existing campaign, and replaces the request's
 // document by the stored one.
-func (m *makeRun) updateExisting(c *cli.Context, existing *api.Campaign) error {
+func (m *makeRun) updateExisting(ctx context.Context, cmd *cli.Command, existing *api.Campaign) error {
 	unchanged := string(m.request.Document) == existing.Document
 
 	// Keep the stored document, so that submitting it again has no effect instead of conflicting.
@@ -341,19 +341,19 @@ func (m *makeRun) updateExisting(c *cli.Context, existing *api.Campaign) error {
 		return nil
 	}
 
-	if priority := c.String("priority"); priority != "" && priority != existing.Priority {
-		_, err := m.client.PrioritiseCampaign(c.Context, existing.Name, api.Prioritise{
+	if priority := cmd.String("priority"); priority != "" && priority != existing.Priority {
+		_, err := m.client.PrioritiseCampaign(ctx, existing.Name, api.Prioritise{
 			Priority: priority,
-			Steer:    cmdutil.AuditInfo(c),
+			Steer:    cmdutil.AuditInfo(cmd),
 		})
 		if err != nil {
 			return err
 		}
 	}
 
-	if when := c.String("deadline"); when != "" {
-		_, err := campaigncmd.SetDeadline(c.Context, m.client,
-			existing.Name, when, c.Bool("force"), cmdutil.AuditInfo(c))
+	if when := cmd.String("deadline"); when != "" {
+		_, err := campaigncmd.SetDeadline(ctx, m.client,
+			existing.Name, when, cmd.Bool("force"), cmdutil.AuditInfo(cmd))
 		return err
 	}
 	return nil
@@ -369,7 +369,7 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 }
 
 // create creates the campaign, after importing the images of --like and fitting the camera.
-func (m *makeRun) create(c *cli.Context, exportDir string) error {
+func (m *makeRun) create(ctx context.Context, cmd *cli.Command, exportDir string) error {
 	// A resumed campaign with --like exists already. Its real images may have been erased or deleted since, and must
 	// not be imported again. Any other campaign is submitted again, which has no effect if it exists.
 	if m.resuming && m.real.Dataset != "" { // only --like sets m.real
@@ -379,63 +379,63 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 		return loop.Conflict("--to", "%s holds another campaign's samples; other options, or any change to the images, "+
 			"make a new campaign, so choose another directory, or remove both it and %[1]s.about", exportDir)
 	}
-	if err := m.real.Import(c.Context, likeSession(c), m.space); err != nil {
+	if err := m.real.Import(ctx, likeSession(ctx, cmd), m.space); err != nil {
 		return err
 	}
-	if err := m.objects.Import(c.Context, likeSession(c), m.space); err != nil {
+	if err := m.objects.Import(ctx, likeSession(ctx, cmd), m.space); err != nil {
 		return err
 	}
 	if m.camera != nil {
-		if err := m.fitCamera(c); err != nil {
+		if err := m.fitCamera(ctx, cmd); err != nil {
 			return err
 		}
 	}
 
 	if m.request.From != "" {
-		_, err := m.client.CreateCampaignFrom(c.Context, m.request.Document, m.request.From, c.Bool("force"))
+		_, err := m.client.CreateCampaignFrom(ctx, m.request.Document, m.request.From, cmd.Bool("force"))
 		return err
 	}
 	create := m.client.CreateCampaign
-	if c.Bool("force") {
+	if cmd.Bool("force") {
 		create = m.client.ForceCampaign
 	}
-	_, err := create(c.Context, m.request.Document)
+	_, err := create(ctx, m.request.Document)
 	return err
 }
 
 // generate creates the campaign, follows it to its end, exports its dataset if --to is set, and prints the result. It
 // fails if some samples were abandoned.
-func (m *makeRun) generate(c *cli.Context, options export.Options) error {
+func (m *makeRun) generate(ctx context.Context, cmd *cli.Command, options export.Options) error {
 	// With --encoder, a Python process scores the samples of each round.
 	var scorer *encoder
-	if encoderName(c) != "" {
+	if encoderName(cmd) != "" {
 		var err error
-		scorer, err = m.startEncoder(c)
+		scorer, err = m.startEncoder(ctx, cmd)
 		if err != nil {
 			return err
 		}
 		defer scorer.stop()
 	}
 
-	if err := m.create(c, options.Dir); err != nil {
+	if err := m.create(ctx, cmd, options.Dir); err != nil {
 		return err
 	}
 	campaign := &m.request.Campaign
-	if created, err := m.client.Campaign(c.Context, campaign.Name); err == nil {
+	if created, err := m.client.Campaign(ctx, campaign.Name); err == nil {
 		fmt.Fprint(m.stderr, campaigncmd.DeadlineWarning(&created))
 	}
-	if err := m.followWithEncoder(c.Context, scorer); err != nil { // calls follow; scorer may be nil
+	if err := m.followWithEncoder(ctx, scorer); err != nil { // calls follow; scorer may be nil
 		return err
 	}
 
 	// Each round publishes a version of the campaign's dataset, so the final version has the last round's number.
-	dataset, err := m.client.Dataset(c.Context, campaign.Name, campaign.Rounds)
+	dataset, err := m.client.Dataset(ctx, campaign.Name, campaign.Rounds)
 	if err != nil {
 		return err
 	}
 	m.out.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
 	m.out.separateSearch(campaign.SearchSamples, uint64(dataset.Samples))
-	trainingData, err := m.addBaseline(c.Context, dataset)
+	trainingData, err := m.addBaseline(ctx, dataset)
 	if err != nil {
 		return err
 	}
@@ -443,7 +443,7 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 	resultsDir := project.ResultsDir(m.out.Campaign)
 	if options.Dir != "" {
 		options.OmitWithdrawn = true
-		exported, err := exportDataset(c.Context, m.client, trainingData, options, m.stderr)
+		exported, err := exportDataset(ctx, m.client, trainingData, options, m.stderr)
 		if err != nil {
 			return err
 		}
@@ -457,18 +457,18 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 		}
 	}
 
-	m.warnOfSamples(c, dataset)
+	m.warnOfSamples(ctx, cmd, dataset)
 	if campaign.TiltBy != "" {
-		if err := m.saveResults(c.Context, resultsDir); err != nil {
+		if err := m.saveResults(ctx, resultsDir); err != nil {
 			return err
 		}
 	}
 
 	m.out.Seconds = time.Since(m.start).Round(100 * time.Millisecond).Seconds()
-	if err := cmdutil.Show(c, &m.out, func(w io.Writer) { writeMakeResult(w, &m.out) }); err != nil {
+	if err := cmdutil.Show(cmd, &m.out, func(w io.Writer) { writeMakeResult(w, &m.out) }); err != nil {
 		return err
 	}
-	m.suggestCamera(c.Context)
+	m.suggestCamera(ctx)
 
 	if m.out.Committed < m.out.Requested {
 		return fmt.Errorf("%s of %s samples were generated; %s were abandoned: %s",
@@ -480,7 +480,7 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 
 // warnOfSamples warns of labels that the camera may have made false, of files that no gate has read and, unless
 // an export has, of defective samples.
-func (m *makeRun) warnOfSamples(c *cli.Context, dataset api.Dataset) {
+func (m *makeRun) warnOfSamples(ctx context.Context, cmd *cli.Command, dataset api.Dataset) {
 	warn := func(warnings []string, err error) {
 		if err != nil {
 			m.notef("Warning: the samples were not checked: %v.", err)
@@ -490,10 +490,10 @@ func (m *makeRun) warnOfSamples(c *cli.Context, dataset api.Dataset) {
 		}
 	}
 
-	warn(photos.CameraWarnings(c.Context, m.client, dataset, m.request.Campaign.QuotaBy))
-	warn(export.UncheckedFiles(c.Context, m.client, dataset))
+	warn(photos.CameraWarnings(ctx, m.client, dataset, m.request.Campaign.QuotaBy))
+	warn(export.UncheckedFiles(ctx, m.client, dataset))
 	if m.out.Dir == "" {
-		warn(export.SpotCheck(c.Context, m.client, dataset))
+		warn(export.SpotCheck(ctx, m.client, dataset))
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -32,19 +32,19 @@ const (
 )
 
 // planCamera reads the camera's flags. It returns nil if no camera is to be fitted.
-func planCamera(c *cli.Context, base *loop.Space) (*photos.Camera, error) {
-	values := c.StringSlice("camera-set")
+func planCamera(cmd *cli.Command, base *loop.Space) (*photos.Camera, error) {
+	values := cmd.StringSlice("camera-set")
 	switch {
-	case !c.Bool("camera") && len(values) > 0:
+	case !cmd.Bool("camera") && len(values) > 0:
 		return nil, usage.Errorf("--camera-set changes the camera; add --camera")
-	case !c.Bool("camera"):
+	case !cmd.Bool("camera"):
 		return nil, nil //nolint:nilnil // there is no camera
-	case !c.IsSet("like"):
+	case !cmd.IsSet("like"):
 		return nil, usage.Errorf("--camera is fitted to real images; name those with --like")
 	case space.HasCamera(base) && len(values) > 0:
 		return nil, usage.Errorf("space %s has camera factors already: edit those, and omit --camera-set", base.Name)
 	case space.HasCamera(base):
-		cmdutil.Notef(c, "Space %s has camera factors already, so the camera is not fitted again.", base.Name)
+		cmdutil.Notef(cmd, "Space %s has camera factors already, so the camera is not fitted again.", base.Name)
 		return nil, nil //nolint:nilnil // the space's own camera applies
 	}
 
@@ -56,20 +56,20 @@ func planCamera(c *cli.Context, base *loop.Space) (*photos.Camera, error) {
 }
 
 // provisionalSpace returns the camera's space as far as it is known before the fit, which suffices for the request.
-func provisionalSpace(c *cli.Context, camera *photos.Camera) (*loop.Space, error) {
+func provisionalSpace(ctx context.Context, cmd *cli.Command, camera *photos.Camera) (*loop.Space, error) {
 	s := *camera.Base
-	definition, err := cmdutil.NewClient(c).ShowSpace(c.Context, s.Name, s.Version)
+	definition, err := cmdutil.NewClient(cmd).ShowSpace(ctx, s.Name, s.Version)
 	s.Name = cmp.Or(definition.CameraSpace, space.CameraSpace(s.Name, 1))
 	return &s, err
 }
 
 // checkExistingCamera returns an error unless an existing campaign of the request's name has the planned camera.
-func (m *makeRun) checkExistingCamera(c *cli.Context, existing *api.Campaign) error {
+func (m *makeRun) checkExistingCamera(ctx context.Context, cmd *cli.Command, existing *api.Campaign) error {
 	name, version, err := usage.ParseVersioned(existing.Space)
 	if err != nil {
 		return err
 	}
-	s, err := cmdutil.FetchSpace(c, m.client, name, version)
+	s, err := cmdutil.FetchSpace(ctx, cmd, m.client, name, version)
 	if err == nil && s.Description != m.camera.Description {
 		return loop.Conflict("--name", "campaign %q has another camera (%s); choose another name",
 			existing.Name, humanize.Printable(s.Description))
@@ -78,22 +78,22 @@ func (m *makeRun) checkExistingCamera(c *cli.Context, existing *api.Campaign) er
 }
 
 // fitCamera renders images, fits the camera on them, and stores the space with its factors.
-func (m *makeRun) fitCamera(c *cli.Context) error {
+func (m *makeRun) fitCamera(ctx context.Context, cmd *cli.Command) error {
 	m.camera.QuotaBy = m.request.Campaign.QuotaBy
-	renders, err := m.render(c)
+	renders, err := m.render(ctx, cmd)
 	if err != nil {
 		return err
 	}
-	if err := m.checkCameraSpaceName(c); err != nil {
+	if err := m.checkCameraSpaceName(ctx, cmd); err != nil {
 		return err
 	}
-	_, err = m.camera.Fit(c.Context, likeSession(c), renders, m.real, m.request.Space.Name)
+	_, err = m.camera.Fit(ctx, likeSession(ctx, cmd), renders, m.real, m.request.Space.Name)
 	return err
 }
 
 // checkCameraSpaceName returns an error if the name of the camera's space belongs to an unrelated space.
-func (m *makeRun) checkCameraSpaceName(c *cli.Context) error {
-	existing, err := cmdutil.FetchSpace(c, m.client, m.request.Space.Name, 1)
+func (m *makeRun) checkCameraSpaceName(ctx context.Context, cmd *cli.Command) error {
+	existing, err := cmdutil.FetchSpace(ctx, cmd, m.client, m.request.Space.Name, 1)
 	switch {
 	case errors.Is(err, loop.ErrNotFound):
 		return nil
@@ -105,10 +105,9 @@ func (m *makeRun) checkCameraSpaceName(c *cli.Context) error {
 }
 
 // render runs the campaign that generates the images for the fit, and returns its name.
-func (m *makeRun) render(c *cli.Context) (string, error) {
-	ctx := c.Context
+func (m *makeRun) render(ctx context.Context, cmd *cli.Command) (string, error) {
 	hash := sha256.Sum256([]byte(string(m.request.Document) + m.camera.Description))
-	pilot, err := m.camera.Renders(&m.request.Campaign, hex.EncodeToString(hash[:5]), c.String("priority"))
+	pilot, err := m.camera.Renders(&m.request.Campaign, hex.EncodeToString(hash[:5]), cmd.String("priority"))
 	if err != nil {
 		return "", err
 	}
@@ -119,7 +118,7 @@ func (m *makeRun) render(c *cli.Context) (string, error) {
 		return "", err
 	}
 	if existing, err := m.client.Campaign(ctx, name); err == nil && m.inProject && request.Halted(&existing) {
-		if _, err := m.client.ResumeCampaign(ctx, name, cmdutil.AuditInfo(c)); err != nil {
+		if _, err := m.client.ResumeCampaign(ctx, name, cmdutil.AuditInfo(cmd)); err != nil {
 			return "", err
 		}
 	}
@@ -152,6 +151,6 @@ func (m *MakeResult) describeCamera() string {
 	return fmt.Sprintf("in space %s, fitted on %d more renders", m.Space, m.Renders)
 }
 
-func likeSession(c *cli.Context) photos.Session {
-	return photos.Session{Terminal: cmdutil.Terminal{Command: c}, Client: cmdutil.RetryingClient(c)}
+func likeSession(ctx context.Context, cmd *cli.Command) photos.Session {
+	return photos.Session{Terminal: cmdutil.NewTerminal(ctx, cmd), Client: cmdutil.RetryingClient(cmd)}
 }

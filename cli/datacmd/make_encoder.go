@@ -11,7 +11,7 @@ import (
 	"os/exec"
 	"sync"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -21,8 +21,8 @@ import (
 var errEncoder = errors.New("the encoder failed")
 
 // encoderName returns the value of --encoder. As in hone tag, "none" means no encoder.
-func encoderName(c *cli.Context) string {
-	if name := c.String("encoder"); name != "none" {
+func encoderName(cmd *cli.Command) string {
+	if name := cmd.String("encoder"); name != "none" {
 		return name
 	}
 	return ""
@@ -40,15 +40,15 @@ type encoder struct {
 
 // startEncoder returns once the model is loaded, so that a wrong name or a missing package is reported before a
 // campaign exists.
-func (m *makeRun) startEncoder(c *cli.Context) (*encoder, error) {
-	python, err := pythonpackage.Open(c.Context, "--encoder")
+func (m *makeRun) startEncoder(ctx context.Context, cmd *cli.Command) (*encoder, error) {
+	python, err := pythonpackage.Open(ctx, "--encoder")
 	if err != nil {
 		return nil, err
 	}
-	m.notef("Loading the encoder %s. The campaign advances only while this command runs.", encoderName(c))
+	m.notef("Loading the encoder %s. The campaign advances only while this command runs.", encoderName(cmd))
 
-	ctx, cancel := context.WithCancel(c.Context)
-	program := python.Command(ctx, flags.Servers(c), "hone.tag._likeness", encoderName(c))
+	ctx, cancel := context.WithCancel(ctx)
+	program := python.Command(ctx, flags.Servers(cmd), "hone.tag._likeness", encoderName(cmd))
 	program.Stderr = os.Stderr // unlike m.stderr, a file can safely be shared with the progress bar
 	program.Cancel = func() error { return program.Process.Kill() }
 

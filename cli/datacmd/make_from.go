@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -27,35 +27,37 @@ import (
 // This file implements --from. The arm's campaign supplies the defaults of the flags, and the server its distribution.
 
 // produce runs a request with --from.
-func (m *makeRun) produce(c *cli.Context) error {
+func (m *makeRun) produce(ctx context.Context, cmd *cli.Command) error {
 	fixed := []string{"space", "where", "scenarios", "quota-by", "camera", "camera-set"}
-	if flag, isSet := lists.First(fixed, c.IsSet); isSet {
+	if flag, isSet := lists.First(fixed, cmd.IsSet); isSet {
 		return usage.Errorf("--from takes the space, the scenarios and the camera from the experiment; omit --%s", flag)
 	}
-	if c.String("from") == "" || c.Int64("samples") < 1 {
+	if cmd.String("from") == "" || cmd.Int64("samples") < 1 {
 		return usage.Errorf("--from needs an experiment and a number of samples, as in --from signs -n 10000")
 	}
 
-	options := workspace.Options{Stderr: m.stderr, Terminal: cmdutil.Terminal{Command: c}}
-	m.inProject = runner.IsProject() && !cmdutil.NamesServer(c) && project.Exists(embedded.ServerDir)
+	terminal := cmdutil.NewTerminal(ctx, cmd)
+	options := workspace.Options{Stderr: m.stderr, Terminal: terminal}
+	m.inProject = runner.IsProject() && !cmdutil.NamesServer(cmd) && project.Exists(embedded.ServerDir)
 	if !m.inProject {
-		options.Client = cmdutil.NewClient(c)
-		options.ServerURL = cmp.Or(flags.Servers(c), options.Client.Servers.String())
-	} else if c.IsSet("generator") {
+		options.Client = cmdutil.NewClient(cmd)
+		options.ServerURL = cmp.Or(flags.Servers(cmd), options.Client.Servers.String())
+	} else if cmd.IsSet("generator") {
 		return usage.Errorf("the project's own server has only the project's generator: omit --generator")
 	}
 
-	return runner.Produce(c.Context, options, c.String("from"), func(hosted *runner.Hosted) error {
+	return runner.Produce(ctx, options, cmd.String("from"), func(hosted *runner.Hosted) error {
+		ctx := terminal.Context()
 		m.hosted = *hosted
-		if err := m.applyOrigin(c); err != nil {
+		if err := m.applyOrigin(ctx, cmd); err != nil {
 			return err
 		}
-		return m.execute(c)
+		return m.execute(ctx, cmd)
 	})
 }
 
 // applyOrigin sets the flags that the user has omitted from the arm's campaign.
-func (m *makeRun) applyOrigin(c *cli.Context) error {
+func (m *makeRun) applyOrigin(ctx context.Context, cmd *cli.Command) error {
 	arm := *m.hosted.Campaign
 	if reason := m.hosted.Origin.Reason; reason != "" {
 		m.notef("Using %s, %s.", arm.Name, reason)
@@ -67,7 +69,7 @@ func (m *makeRun) applyOrigin(c *cli.Context) error {
 	// The gate likeness has only steered, and its photographs may be erased by now.
 	arm.Gates = lists.Filter(arm.Gates, func(gate string) bool { return gate != loop.LikenessGate })
 	arm.Hold = nil // the request takes it from its origin
-	defaults, err := projectFlags(c, &arm)
+	defaults, err := projectFlags(ctx, cmd, &arm)
 	if err != nil {
 		return err
 	}
@@ -77,15 +79,15 @@ func (m *makeRun) applyOrigin(c *cli.Context) error {
 	defaults["generator"] = m.hosted.Generator
 	defaults["format"] = m.hosted.Numbering.Format
 	defaults["price-per-hour"] = fmt.Sprint(arm.Price.GPUHour)
-	return setDefaults(c, defaults, arm.Settings)
+	return setDefaults(cmd, defaults, arm.Settings)
 }
 
 // fetchSpace returns the arm's version of the space or, without --from, the latest.
-func (m *makeRun) fetchSpace(c *cli.Context) (*loop.Space, error) {
+func (m *makeRun) fetchSpace(ctx context.Context, cmd *cli.Command) (*loop.Space, error) {
 	if origin := m.hosted.Origin; origin != nil {
 		return origin.Space, nil
 	}
-	return cmdutil.FetchSpace(c, m.client, c.String("space"), 0)
+	return cmdutil.FetchSpace(ctx, cmd, m.client, cmd.String("space"), 0)
 }
 
 // realExamples returns the real examples for an export. It warns if the training had some, and the export cannot.
@@ -136,11 +138,11 @@ func (m *makeRun) measure(ctx context.Context, samples uint64, price float64) (r
 }
 
 // noteDiskSpace states the space that samples of a total size need, and warns of a disk that lacks it.
-func (m *makeRun) noteDiskSpace(c *cli.Context, size int64) {
+func (m *makeRun) noteDiskSpace(ctx context.Context, cmd *cli.Command, size int64) {
 	if size == 0 {
 		return
 	}
-	dir := c.String("to")
+	dir := cmd.String("to")
 	m.notef("It needs about %s of disk space in the lake%s.",
 		humanize.Size(size), humanize.Optional(", and as much in %s", dir))
 
@@ -152,7 +154,7 @@ func (m *makeRun) noteDiskSpace(c *cli.Context, size int64) {
 	}
 
 	var lakeCapacity int64
-	if status, err := m.client.Status(c.Context); err == nil && status.Disk != nil { // not every role may see it
+	if status, err := m.client.Status(ctx); err == nil && status.Disk != nil { // not every role may see it
 		lakeCapacity = status.Disk.LakeCapacity
 		check("the lake's disk", size, status.Disk.LakeFree, lakeCapacity)
 	}

@@ -1,9 +1,10 @@
 package datacmd
 
 import (
+	"context"
 	"errors"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/dataio/realdata"
 	"hone/loop"
@@ -21,21 +22,22 @@ func (m *makeRun) warnOfMasks() {
 }
 
 // addObjects changes the request so that labelled objects steer it, if the folder of --like has any.
-func (m *makeRun) addObjects(c *cli.Context, space *loop.Space) error {
-	if m.real.Folder == nil || c.Bool("no-objects") {
+func (m *makeRun) addObjects(ctx context.Context, cmd *cli.Command, space *loop.Space) error {
+	if m.real.Folder == nil || cmd.Bool("no-objects") {
 		return nil
 	}
-	session := likeSession(c)
-	found := photos.FindObjects(c.Context, session, "--like", c.String("like"), realdata.Options{Space: space})
+	session := likeSession(ctx, cmd)
+	found := photos.FindObjects(ctx, session, "--like", cmd.String("like"), realdata.Options{Space: space})
 	if found.Dataset == "" {
 		return nil
 	}
 
 	// An earlier release may have begun this request, and has then ignored the labels.
-	existing, err := m.client.Campaign(c.Context, m.request.Campaign.Name)
+	existing, err := m.client.Campaign(ctx, m.request.Campaign.Name)
 	switch {
 	case err == nil && m.request.Is(existing.Document):
-		session.NoteUnusedObjects(c.String("like"), "the campaign began without them; to use them, pass another --name")
+		session.NoteUnusedObjects(cmd.String("like"),
+			"the campaign began without them; to use them, pass another --name")
 		return nil
 	case err != nil && !errors.Is(err, loop.ErrNotFound):
 		return err
@@ -46,6 +48,6 @@ func (m *makeRun) addObjects(c *cli.Context, space *loop.Space) error {
 	if found.Labelled.IsWholeFolder {
 		m.real = found.Images
 	}
-	m.request, err = m.newRequest(c, space)
+	m.request, err = m.newRequest(ctx, cmd, space)
 	return err
 }

@@ -1,6 +1,7 @@
 package datacmd
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -8,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/dataio/export"
@@ -28,26 +29,26 @@ import (
 
 // usesProject reports whether a tilted request is for the project in the working directory. It is not if a flag, a
 // variable or a token names a server, or if --generator is set and a server listens at the default address.
-func usesProject(c *cli.Context) bool {
-	tilted := c.IsSet("like") || c.IsSet("tilt-by")
-	if !(tilted || namesSpaceFile(c)) || cmdutil.NamesServer(c) || !runner.IsProject() {
+func usesProject(ctx context.Context, cmd *cli.Command) bool {
+	tilted := cmd.IsSet("like") || cmd.IsSet("tilt-by")
+	if !(tilted || namesSpaceFile(cmd)) || cmdutil.NamesServer(cmd) || !runner.IsProject() {
 		return false
 	}
-	return !c.IsSet("generator") || embedded.DefaultAddressIsFree(c.Context)
+	return !cmd.IsSet("generator") || embedded.DefaultAddressIsFree(ctx)
 }
 
 // namesSpaceFile reports whether --space is a document, such as a run's fitted space.
-func namesSpaceFile(c *cli.Context) bool {
-	extension := filepath.Ext(c.String("space"))
-	_, err := os.Stat(c.String("space"))
+func namesSpaceFile(cmd *cli.Command) bool {
+	extension := filepath.Ext(cmd.String("space"))
+	_, err := os.Stat(cmd.String("space"))
 	return err == nil && (extension == ".yaml" || extension == ".yml")
 }
 
 // putSpaceFile stores the document that --space names, and changes the flag to its name. That is not the name of the
 // project's space, whose runs would otherwise be compared on this version.
-func putSpaceFile(c *cli.Context, base *loop.Campaign) error {
-	path := c.String("space")
-	document, err := cmdutil.ReadDocument(c, path)
+func putSpaceFile(ctx context.Context, cmd *cli.Command, base *loop.Campaign) error {
+	path := cmd.String("space")
+	document, err := cmdutil.ReadDocument(cmd, path)
 	if err != nil {
 		return err
 	}
@@ -57,19 +58,19 @@ func putSpaceFile(c *cli.Context, base *loop.Campaign) error {
 	if err != nil {
 		return specfile.WithPath(path, err)
 	}
-	_, err = cmdutil.NewClient(c).PutSpace(c.Context, document)
+	_, err = cmdutil.NewClient(cmd).PutSpace(ctx, document)
 	if err != nil {
 		return err
 	}
-	return c.Set("space", name)
+	return cmd.Set("space", name)
 }
 
 // applyProject sets the flags that the user has omitted from the project's campaign.
-func applyProject(c *cli.Context, hosted *runner.Hosted) error {
+func applyProject(ctx context.Context, cmd *cli.Command, hosted *runner.Hosted) error {
 	base := hosted.Campaign
 
 	// --generator may be omitted, or name the project's generator with or without its version.
-	if !slices.Contains([]string{"", base.Generator, base.PinnedGenerator()}, c.String("generator")) {
+	if !slices.Contains([]string{"", base.Generator, base.PinnedGenerator()}, cmd.String("generator")) {
 		return usage.Errorf(
 			"no server is running, and this project's generator is %s: omit --generator, or pass --server",
 			base.Generator)
@@ -79,10 +80,10 @@ func applyProject(c *cli.Context, hosted *runner.Hosted) error {
 			"remove that key, or add tilt_by and use hone run")
 	}
 	if len(base.SettingsFor) > 0 {
-		cmdutil.Notef(c, "Warning: hone make ignores the campaign's settings_for.")
+		cmdutil.Notef(cmd, "Warning: hone make ignores the campaign's settings_for.")
 	}
 
-	defaults, err := projectFlags(c, base)
+	defaults, err := projectFlags(ctx, cmd, base)
 	if err != nil {
 		return err
 	}
@@ -91,46 +92,46 @@ func applyProject(c *cli.Context, hosted *runner.Hosted) error {
 		defaults["unit-size"] = fmt.Sprint(hosted.UnitSize)
 	}
 
-	if namesSpaceFile(c) {
+	if namesSpaceFile(cmd) {
 		delete(defaults, "seed") // the samples are to differ from the run's
-		err = putSpaceFile(c, base)
+		err = putSpaceFile(ctx, cmd, base)
 	}
 	if err != nil {
 		return err
 	}
 
-	if err := setDefaults(c, defaults, base.Settings); err != nil {
+	if err := setDefaults(cmd, defaults, base.Settings); err != nil {
 		return err
 	}
-	return c.Set("generator", hosted.Generator)
+	return cmd.Set("generator", hosted.Generator)
 }
 
 // setDefaults sets the flags and the generator's settings that the command line omits.
-func setDefaults(c *cli.Context, defaults map[string]string, settings loop.Settings) (err error) {
+func setDefaults(cmd *cli.Command, defaults map[string]string, settings loop.Settings) (err error) {
 	for flag, value := range defaults {
-		if err == nil && value != "" && !c.IsSet(flag) {
-			err = c.Set(flag, value)
+		if err == nil && value != "" && !cmd.IsSet(flag) {
+			err = cmd.Set(flag, value)
 		}
 	}
 	for name, value := range settings {
-		given := slices.ContainsFunc(c.StringSlice("set"), func(s string) bool {
+		given := slices.ContainsFunc(cmd.StringSlice("set"), func(s string) bool {
 			return strings.HasPrefix(s, name+"=")
 		})
 		if err == nil && !given {
-			err = c.Set("set", name+"="+value)
+			err = cmd.Set("set", name+"="+value)
 		}
 	}
 	return err
 }
 
 // projectFlags returns a campaign's keys as the values of the flags of hone make, by flag name.
-func projectFlags(c *cli.Context, base *loop.Campaign) (map[string]string, error) {
+func projectFlags(ctx context.Context, cmd *cli.Command, base *loop.Campaign) (map[string]string, error) {
 	// --gates accepts a JSON list, whose elements are a gate's name or {name: parameters}.
 	gates := []any{}
 	for _, name := range base.Gates {
 		parameters := base.GateSetups[name].Parameters
 		switch {
-		case name == loop.LikenessGate && c.IsSet("like"): // --like replaces its reference
+		case name == loop.LikenessGate && cmd.IsSet("like"): // --like replaces its reference
 		case parameters != nil:
 			gates = append(gates, map[string]json.RawMessage{name: parameters})
 		default:
@@ -157,13 +158,13 @@ func projectFlags(c *cli.Context, base *loop.Campaign) (map[string]string, error
 	}
 
 	// A user who gives another name wants other samples, so the project's seed is then not used.
-	if !c.IsSet("name") {
+	if !cmd.IsSet("name") {
 		flags["seed"] = fmt.Sprint(base.Seed)
 	}
 
 	// Hold is the slice to which the campaign confines its samples.
 	if len(base.Hold) > 0 {
-		space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), base.Space, 0)
+		space, err := cmdutil.FetchSpace(ctx, cmd, cmdutil.NewClient(cmd), base.Space, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -174,13 +175,13 @@ func projectFlags(c *cli.Context, base *loop.Campaign) (map[string]string, error
 
 // defaultExport returns the export for a project's request without --to. Its server ends with the command, so the
 // samples would otherwise be out of reach.
-func defaultExport(c *cli.Context, campaign string) (export.Options, error) {
+func defaultExport(cmd *cli.Command, campaign string) (export.Options, error) {
 	folder := "samples"
-	if c.IsSet("format") {
-		folder += "-" + c.String("format")
+	if cmd.IsSet("format") {
+		folder += "-" + cmd.String("format")
 	}
-	if err := c.Set("to", filepath.Join(project.ResultsDir(campaign), folder)); err != nil {
+	if err := cmd.Set("to", filepath.Join(project.ResultsDir(campaign), folder)); err != nil {
 		return export.Options{}, err
 	}
-	return readExportOptions(c)
+	return readExportOptions(cmd)
 }

@@ -2,6 +2,7 @@ package datacmd
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -9,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/tableinput"
@@ -29,39 +30,39 @@ import (
 // A search (--search) is a number of extra samples that come first, only to find the tilt, and are not in the dataset.
 
 // newRequest builds the campaign request from the flags.
-func (m *makeRun) newRequest(c *cli.Context, space *loop.Space) (*request.Request, error) {
-	wanted, err := requestedSamples(c, space)
+func (m *makeRun) newRequest(ctx context.Context, cmd *cli.Command, space *loop.Space) (*request.Request, error) {
+	wanted, err := requestedSamples(ctx, cmd, space)
 	if err != nil {
 		return nil, err
 	}
 
 	options := request.Options{
-		Name:            c.String("name"),
-		Generator:       c.String("generator"),
+		Name:            cmd.String("name"),
+		Generator:       cmd.String("generator"),
 		Settings:        loop.Settings{},
-		FalseRejections: c.Float64("false-rejections"),
-		QuotaBy:         c.String("quota-by"),
-		UnitSize:        c.Int("unit-size"),
-		Block:           c.String("block"),
-		Priority:        c.String("priority"),
-		Deadline:        c.String("deadline"),
-		TiltBy:          c.String("tilt-by"),
-		Search:          c.Uint64("search"),
+		FalseRejections: cmd.Float("false-rejections"),
+		QuotaBy:         cmd.String("quota-by"),
+		UnitSize:        cmd.Int("unit-size"),
+		Block:           cmd.String("block"),
+		Priority:        cmd.String("priority"),
+		Deadline:        cmd.String("deadline"),
+		TiltBy:          cmd.String("tilt-by"),
+		Search:          cmd.Uint64("search"),
 		Origin:          m.hosted.Origin,
 	}
-	options.Gates, options.GateSetups, err = spec.ParseGates(c.String("gates"))
+	options.Gates, options.GateSetups, err = spec.ParseGates(cmd.String("gates"))
 	if err != nil {
 		return nil, usage.Errorf("--%v", err)
 	}
 
-	options.Encoder = encoderName(c)
+	options.Encoder = encoderName(cmd)
 	if options.Encoder != "" && m.real.Dataset == "" {
 		return nil, usage.Errorf("--encoder compares the samples with real images; name those with --like")
 	}
 
 	// --like is shorthand for the gate likeness with the real images as its reference, and a tilt by that gate's score.
 	if m.real.Dataset != "" {
-		if c.IsSet("tilt-by") || slices.Contains(options.Gates, loop.LikenessGate) {
+		if cmd.IsSet("tilt-by") || slices.Contains(options.Gates, loop.LikenessGate) {
 			return nil, usage.Errorf(
 				"--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")
 		}
@@ -76,11 +77,11 @@ func (m *makeRun) newRequest(c *cli.Context, space *loop.Space) (*request.Reques
 		options.TiltBy = loop.LikenessGate
 	}
 
-	if err := checkTilt(c, &options, wanted); err != nil {
+	if err := checkTilt(cmd, &options, wanted); err != nil {
 		return nil, err
 	}
 
-	for _, set := range c.StringSlice("set") {
+	for _, set := range cmd.StringSlice("set") {
 		name, value, found := strings.Cut(set, "=")
 		if !found {
 			return nil, usage.Errorf("--set %s has no value; write %s=VALUE", set, set)
@@ -88,24 +89,24 @@ func (m *makeRun) newRequest(c *cli.Context, space *loop.Space) (*request.Reques
 		options.Settings[name] = value
 	}
 
-	if c.IsSet("seed") {
-		options.Seed = new(c.Uint64("seed"))
+	if cmd.IsSet("seed") {
+		options.Seed = new(cmd.Uint64("seed"))
 	}
 	if m.camera != nil {
-		space, err = provisionalSpace(c, m.camera)
+		space, err = provisionalSpace(ctx, cmd, m.camera)
 		if err != nil {
 			return nil, err
 		}
 		options.Variant = m.camera.Description
 	}
-	if c.Bool("no-objects") { // the same command without the flag must not continue this campaign
+	if cmd.Bool("no-objects") { // the same command without the flag must not continue this campaign
 		options.Variant += " without objects"
 	}
 	return request.New(space, wanted, options)
 }
 
 // checkTilt checks that a search has a tilt, and that the wanted samples can be tilted.
-func checkTilt(c *cli.Context, options *request.Options, wanted []spaces.Request) error {
+func checkTilt(cmd *cli.Command, options *request.Options, wanted []spaces.Request) error {
 	switch {
 	case options.Search > 0 && options.TiltBy == "":
 		return usage.Errorf("nothing steers --search; add --like or --tilt-by")
@@ -113,7 +114,7 @@ func checkTilt(c *cli.Context, options *request.Options, wanted []spaces.Request
 		return usage.Errorf("--search is a number of samples, and must be at least %d", request.MinSearch)
 	case options.TiltBy == "":
 		return nil
-	case c.IsSet("scenarios"):
+	case cmd.IsSet("scenarios"):
 		return usage.Errorf("--like and --tilt-by choose the scenarios; omit --scenarios, and pass -n")
 	}
 
@@ -156,21 +157,21 @@ func (m *MakeResult) describeSearch() string {
 }
 
 // requestedSamples returns the samples requested by --where and -n, or by --scenarios.
-func requestedSamples(c *cli.Context, space *loop.Space) ([]spaces.Request, error) {
-	if path := c.String("scenarios"); path != "" {
-		if c.IsSet("where") || c.IsSet("samples") {
+func requestedSamples(ctx context.Context, cmd *cli.Command, space *loop.Space) ([]spaces.Request, error) {
+	if path := cmd.String("scenarios"); path != "" {
+		if cmd.IsSet("where") || cmd.IsSet("samples") {
 			return nil, usage.Errorf("--scenarios sets the scenarios and their counts; omit --where and --samples")
 		}
-		return readScenarios(c, path, space)
+		return readScenarios(ctx, cmd, path, space)
 	}
 
-	count := c.Int64("samples")
+	count := cmd.Int64("samples")
 	if count < 1 || uint64(count) >= sample.MaxQuota {
-		return nil, cmdutil.Misusef(c, "needs -n, a number of samples from 1, or --scenarios")
+		return nil, cmdutil.Misusef(cmd, "needs -n, a number of samples from 1, or --scenarios")
 	}
 
 	wanted := spaces.Request{Count: uint64(count)}
-	if where := c.String("where"); strings.TrimSpace(where) != "" {
+	if where := cmd.String("where"); strings.TrimSpace(where) != "" {
 		names, err := spec.ParsePredicates(where)
 		if err != nil {
 			return nil, err
@@ -203,25 +204,25 @@ func readWhere(space *loop.Space, names map[string]string, r *spaces.Request) er
 }
 
 // readScenarios reads --scenarios, which is a document or a table with one row per scenario.
-func readScenarios(c *cli.Context, path string, space *loop.Space) ([]spaces.Request, error) {
-	head, err := peekHead(c, path)
+func readScenarios(ctx context.Context, cmd *cli.Command, path string, space *loop.Space) ([]spaces.Request, error) {
+	head, err := peekHead(cmd, path)
 	if err != nil {
 		return nil, err
 	}
 	if !request.IsList(path, head) {
-		return scenarioTable(c, path, space)
+		return scenarioTable(ctx, cmd, path, space)
 	}
-	return cmdutil.ParseFile(c, path, func(text []byte) ([]spaces.Request, error) {
+	return cmdutil.ParseFile(cmd, path, func(text []byte) ([]spaces.Request, error) {
 		return spec.ParseScenarios(text, space)
 	})
 }
 
 // peekHead returns the first bytes of a file or of standard input without consuming them.
-func peekHead(c *cli.Context, path string) ([]byte, error) {
+func peekHead(cmd *cli.Command, path string) ([]byte, error) {
 	const size = 4 << 10
 	if path == "-" {
-		buffered := bufio.NewReaderSize(c.App.Reader, size)
-		c.App.Reader = buffered
+		buffered := bufio.NewReaderSize(cmd.Reader, size)
+		cmd.Reader = buffered
 		head, _ := buffered.Peek(size) // short at EOF; a later read reports any real error
 		return head, nil
 	}
@@ -236,30 +237,32 @@ func peekHead(c *cli.Context, path string) ([]byte, error) {
 }
 
 // scenarioTable reads a table of partial scenarios.
-func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []spaces.Request, err error) {
+func scenarioTable(
+	ctx context.Context, cmd *cli.Command, path string, space *loop.Space,
+) (samples []spaces.Request, err error) {
 	dir, err := os.MkdirTemp("", "hone-make-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
 
-	options, closeBar := tableinput.ReadOptions(c)
+	options, closeBar := tableinput.ReadOptions(cmd)
 	defer closeBar()
 
 	options.Name = "stdin"
-	file, err := tableinput.OpenRows(c.Context, path, c.App.Reader, dir, space, options)
+	file, err := tableinput.OpenRows(ctx, path, cmd.Reader, dir, space, options)
 	if err != nil {
 		return nil, err
 	}
 	defer cleanup.Join(&err, file.Close)
 
 	fields, err := tablefile.ScenarioFields(file, space)
-	tableinput.PrintFieldNotes(c.App.ErrWriter, file, fields) // after an error, they may show that the sheet is wrong
+	tableinput.PrintFieldNotes(cmd.ErrWriter, file, fields) // after an error, they may show that the sheet is wrong
 	if err != nil {
 		return nil, err
 	}
 	rows := filepath.Join(dir, "rows.ndjson")
-	if err := file.Write(c.Context, rows, fields); err != nil {
+	if err := file.Write(ctx, rows, fields); err != nil {
 		return nil, err
 	}
 
@@ -274,7 +277,7 @@ func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []sp
 
 	samples, note, err := table.Scenarios(space)
 	if note != "" {
-		fmt.Fprintln(c.App.ErrWriter, note)
+		fmt.Fprintln(cmd.ErrWriter, note)
 	}
 	return samples, err
 }

@@ -1,11 +1,12 @@
 package datacmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -21,7 +22,7 @@ func ModelCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "model",
 		Usage: "promote, roll back, compare and seal model versions",
-		Subcommands: append([]*cli.Command{{
+		Commands: append([]*cli.Command{{
 			Name:      "seal",
 			Usage:     "mark a model version's outcomes as complete",
 			ArgsUsage: "LINE@VERSION",
@@ -36,26 +37,26 @@ examples; the last row of each example is then used.
 
 Example:
    hone model seal detector@7 --rows 3000`,
-			Action: cmdutil.OneArg("LINE@VERSION", func(c *cli.Context, model string) error {
+			Action: cmdutil.OneArg("LINE@VERSION", func(ctx context.Context, cmd *cli.Command, model string) error {
 				line, version, err := cmdutil.ParseModelVersion(model)
 				if err != nil {
 					return err
 				}
-				if err := cmdutil.RequireFlags(c, "rows"); err != nil {
+				if err := cmdutil.RequireFlags(cmd, "rows"); err != nil {
 					return err
 				}
-				rows := c.Int64("rows")
+				rows := cmd.Int64("rows")
 				if rows < 0 {
 					return usage.Errorf("--rows must be 0 or more, not %d", rows)
 				}
 
-				sealed, err := cmdutil.NewClient(c).SealModel(c.Context, line, version, rows)
+				sealed, err := cmdutil.NewClient(cmd).SealModel(ctx, line, version, rows)
 				if err != nil {
 					return err
 				}
 
-				printWarnings(c, sealed.Warning)
-				return cmdutil.Show(c, sealed, func(w io.Writer) {
+				printWarnings(cmd, sealed.Warning)
+				return cmdutil.Show(cmd, sealed, func(w io.Writer) {
 					fmt.Fprintf(w, "%s@%s sealed with %d rows at sequence %d\n",
 						sealed.ModelLine, sealed.Version, sealed.Rows, sealed.Sequence)
 					cmdutil.WriteOptional(w, "It was evaluated on only part of its evaluation set: %s\n",
@@ -72,18 +73,18 @@ records it automatically.
 
 Example:
    hone model trained-on detector@7 loop@3 real-train@1`,
-			Action: func(c *cli.Context) error {
-				if c.NArg() < 2 {
+			Action: func(ctx context.Context, cmd *cli.Command) error {
+				if cmd.NArg() < 2 {
 					return usage.Errorf(
 						"a model and a dataset are required: hone model trained-on LINE@VERSION DATASET@VERSION")
 				}
 
-				line, version, err := cmdutil.ParseModelVersion(c.Args().First())
+				line, version, err := cmdutil.ParseModelVersion(cmd.Args().First())
 				if err != nil {
 					return err
 				}
-				m, err := cmdutil.NewClient(c).NoteTraining(c.Context, line, version, c.Args().Tail()...)
-				return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Training) {
+				m, err := cmdutil.NewClient(cmd).NoteTraining(ctx, line, version, cmd.Args().Tail()...)
+				return cmdutil.ShowResult(cmd, m, err, func(w io.Writer, m *api.Training) {
 					fmt.Fprintf(w, "%s@%s was trained on %s\n", line, version, humanize.List(m.Datasets))
 				})
 			},
@@ -105,8 +106,8 @@ Example:
 	}
 }
 
-func showModel(c *cli.Context, name string) error {
-	models, err := cmdutil.NewClient(c).Models(c.Context)
+func showModel(ctx context.Context, cmd *cli.Command, name string) error {
+	models, err := cmdutil.NewClient(cmd).Models(ctx)
 	if err != nil {
 		return err
 	}
@@ -114,7 +115,7 @@ func showModel(c *cli.Context, name string) error {
 	// Search from the end, so that a line without a version finds its newest version.
 	for _, m := range slices.Backward(models) {
 		if name == m.ModelLine || name == m.ModelLine+"@"+m.Version {
-			return cmdutil.Show(c, m, func(w io.Writer) { writeModels(w, []api.Model{m}) })
+			return cmdutil.Show(cmd, m, func(w io.Writer) { writeModels(w, []api.Model{m}) })
 		}
 	}
 	return loop.NotFound("model", "there is no model %q (hone model list)", name)

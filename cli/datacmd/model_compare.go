@@ -1,12 +1,13 @@
 package datacmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -40,11 +41,11 @@ Example:
 	}
 }
 
-func compareModels(c *cli.Context) error {
-	if c.NArg() != 2 {
+func compareModels(ctx context.Context, cmd *cli.Command) error {
+	if cmd.NArg() != 2 {
 		return usage.Errorf("two model versions are required: hone model compare LINE@OLD LINE@NEW")
 	}
-	names := [2]string(c.Args().Slice())
+	names := [2]string(cmd.Args().Slice())
 	for i, name := range names {
 		// A command that is copied from a chat message has a zero-width space after each @.
 		names[i] = strings.ReplaceAll(name, "@\u200b", "@")
@@ -53,12 +54,12 @@ func compareModels(c *cli.Context) error {
 		}
 	}
 
-	scope := verdicts.Scope{Space: c.String("space"), EvalSet: c.String("eval-set")}
-	gate, err := verdicts.Versions(c.Context, cmdutil.RetryingClient(c), names, scope)
+	scope := verdicts.Scope{Space: cmd.String("space"), EvalSet: cmd.String("eval-set")}
+	gate, err := verdicts.Versions(ctx, cmdutil.RetryingClient(cmd), names, scope)
 	if err != nil {
 		return err
 	}
-	if err := cmdutil.Show(c, gate, func(w io.Writer) { writeGate(w, gate, c.Bool("all")) }); err != nil {
+	if err := cmdutil.Show(cmd, gate, func(w io.Writer) { writeGate(w, gate, cmd.Bool("all")) }); err != nil {
 		return err
 	}
 	if gate.Conclusion == verdicts.Worse {

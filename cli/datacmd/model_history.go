@@ -2,12 +2,13 @@ package datacmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -42,16 +43,16 @@ that the version's round added.
 
 Example:
    hone model history detector --where light=low`,
-		Action: cmdutil.OneArg("LINE", func(c *cli.Context, line string) error {
-			h, err := describe.History(c.Context, cmdutil.NewClient(c).ModelHistory, line, api.HistoryOptions{
-				Where:      c.StringSlice("where"),
-				Space:      c.String("space"),
-				Task:       c.String("task"),
-				EvalSet:    c.String("eval-set"),
-				CapturedBy: c.String("captured-by"),
-				Metric:     c.String("metric"),
+		Action: cmdutil.OneArg("LINE", func(ctx context.Context, cmd *cli.Command, line string) error {
+			h, err := describe.History(ctx, cmdutil.NewClient(cmd).ModelHistory, line, api.HistoryOptions{
+				Where:      cmd.StringSlice("where"),
+				Space:      cmd.String("space"),
+				Task:       cmd.String("task"),
+				EvalSet:    cmd.String("eval-set"),
+				CapturedBy: cmd.String("captured-by"),
+				Metric:     cmd.String("metric"),
 			})
-			return cmdutil.ShowResult(c, h, err, writeHistory)
+			return cmdutil.ShowResult(cmd, h, err, writeHistory)
 		}),
 	}
 }

@@ -1,9 +1,10 @@
 package datacmd
 
 import (
+	"context"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -18,7 +19,7 @@ func ObservationsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "observations",
 		Usage: "post observations of deployment, for drift detection",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name:      "push",
 			Usage:     "post observations from a table",
 			ArgsUsage: "FILE|-",
@@ -48,34 +49,34 @@ Example:
 	}
 }
 
-func pushObservations(c *cli.Context, path string) error {
-	if err := cmdutil.RequireSpace(c); err != nil {
+func pushObservations(ctx context.Context, cmd *cli.Command, path string) error {
+	if err := cmdutil.RequireSpace(ctx, cmd); err != nil {
 		return err
 	}
-	if err := checkFormat(c); err != nil {
+	if err := checkFormat(cmd); err != nil {
 		return err
 	}
 
-	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
+	client := cmdutil.RetryingClient(cmd) // keep retrying rather than fail the post
 	options := api.ObservationsOptions{
-		Space:  c.String("space"),
-		Source: c.String("source"),
-		From:   c.String("from"),
-		Until:  c.String("until"),
-		Weight: c.Float64("weight"),
-		Key:    c.String("key"),
+		Space:  cmd.String("space"),
+		Source: cmd.String("source"),
+		From:   cmd.String("from"),
+		Until:  cmd.String("until"),
+		Weight: cmd.Float("weight"),
+		Key:    cmd.String("key"),
 	}
-	space, err := cmdutil.FetchSpace(c, client, options.Space, 0)
+	space, err := cmdutil.FetchSpace(ctx, cmd, client, options.Space, 0)
 	if err != nil {
 		return err
 	}
 
-	posted, err := tableinput.Push(c, space, path, loop.ObservationParts,
+	posted, err := tableinput.Push(ctx, cmd, space, path, loop.ObservationParts,
 		func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
-			return posts.PostObservations(c.Context, client, options, progress)
+			return posts.PostObservations(ctx, client, options, progress)
 		})
 	if err != nil {
 		return err
 	}
-	return showPosted(c, posted)
+	return showPosted(cmd, posted)
 }

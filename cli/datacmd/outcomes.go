@@ -3,7 +3,7 @@ package datacmd
 import (
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
@@ -17,7 +17,7 @@ func OutcomesCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "outcomes",
 		Usage: "post, summarize and delete per-example evaluation results",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name:      "push",
 			Usage:     "post outcomes or sample scores from a table",
 			ArgsUsage: "FILE|-",

@@ -2,6 +2,7 @@ package datacmd
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -27,16 +28,16 @@ import (
 var lossName = regexp.MustCompile(`(?i)(^|_)(loss|error|mse)`)
 
 // pushOutcomes posts the table at path as a model version's outcomes or, with --score, as sample scores.
-func pushOutcomes(c *cli.Context, path string) error {
-	if err := cmdutil.RequireSpace(c, "model"); err != nil {
+func pushOutcomes(ctx context.Context, cmd *cli.Command, path string) error {
+	if err := cmdutil.RequireSpace(ctx, cmd, "model"); err != nil {
 		return err
 	}
 
-	line, version, err := cmdutil.ParseModelVersion(c.String("model"))
+	line, version, err := cmdutil.ParseModelVersion(cmd.String("model"))
 	if err != nil {
 		return err
 	}
-	if err := checkFormat(c); err != nil {
+	if err := checkFormat(cmd); err != nil {
 		return err
 	}
 
@@ -45,32 +46,32 @@ func pushOutcomes(c *cli.Context, path string) error {
 		"ground-truth", "classes", "printed", "skip-unlabelled", "captured-at", "captured-by",
 	}
 	for _, flag := range outcomeFlags {
-		if c.IsSet("score") && c.IsSet(flag) {
+		if cmd.IsSet("score") && cmd.IsSet(flag) {
 			return usage.Errorf("--%s applies to outcomes, and --score posts sample scores: push them separately", flag)
 		}
 	}
 
-	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
+	client := cmdutil.RetryingClient(cmd) // keep retrying rather than fail the post
 	options := api.OutcomesOptions{
-		Space:       c.String("space"),
-		Model:       c.String("model"),
-		Task:        c.String("task"),
-		EvalSet:     c.String("eval-set"),
-		Run:         c.String("run"),
-		Key:         c.String("key"),
-		ObservedBy:  c.String("observed-by"),
+		Space:       cmd.String("space"),
+		Model:       cmd.String("model"),
+		Task:        cmd.String("task"),
+		EvalSet:     cmd.String("eval-set"),
+		Run:         cmd.String("run"),
+		Key:         cmd.String("key"),
+		ObservedBy:  cmd.String("observed-by"),
 		ContentType: api.NDJSON,
 	}
-	space, err := cmdutil.FetchSpace(c, client, options.Space, 0) // version 0 is the latest
+	space, err := cmdutil.FetchSpace(ctx, cmd, client, options.Space, 0) // version 0 is the latest
 	if err != nil {
 		return err
 	}
 
 	// Resolve --trained-on to exact versions before the upload, so that a wrong name fails fast.
-	trainedOn := c.StringSlice("trained-on")
+	trainedOn := cmd.StringSlice("trained-on")
 	for i, text := range trainedOn {
 		name, number, parseErr := usage.ParseVersioned(text)
-		dataset, err := client.Dataset(c.Context, name, number)
+		dataset, err := client.Dataset(ctx, name, number)
 		if err := cmp.Or(parseErr, err); err != nil {
 			return err
 		}
@@ -79,48 +80,48 @@ func pushOutcomes(c *cli.Context, path string) error {
 
 	kind := loop.OutcomeParts
 	send := client.PostOutcomes
-	if c.String("score") != "" {
+	if cmd.String("score") != "" {
 		kind = loop.ScoreParts
 		send = client.PostScores
 	}
 
 	// Push reads and converts the table, and passes its rows to the callback, which posts them.
 	needsSeal := false
-	posted, err := tableinput.Push(c, space, path, kind,
+	posted, err := tableinput.Push(ctx, cmd, space, path, kind,
 		func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
-			options.CapturedAt = captureConstant(c, posts, "captured_at")
-			options.CapturedBy = captureConstant(c, posts, "captured_by")
+			options.CapturedAt = captureConstant(cmd, posts, "captured_at")
+			options.CapturedBy = captureConstant(cmd, posts, "captured_by")
 			needsSeal = kind == loop.OutcomeParts && options.CapturedAt == "" && beginsUndatedAndReal(posts)
-			return posts.Post(c.Context, send, options, progress)
+			return posts.Post(ctx, send, options, progress)
 		})
 	if err == nil && len(trainedOn) > 0 { // after the upload, so that a rejected push leaves no empty model
-		_, err = client.NoteTraining(c.Context, line, version, trainedOn...)
+		_, err = client.NoteTraining(ctx, line, version, trainedOn...)
 	}
 	if err != nil {
 		return err
 	}
 
-	if lossName.MatchString(c.String("score")) {
-		printWarnings(c, "Losses are harmful as scores. Push them with --loss, and use the policy tail.")
+	if lossName.MatchString(cmd.String("score")) {
+		printWarnings(cmd, "Losses are harmful as scores. Push them with --loss, and use the policy tail.")
 	}
 	if kind == loop.ScoreParts && posted.Sealed {
-		printWarnings(c, "The version is sealed, and keeps its scores of these samples. Other scores are not stored.")
+		printWarnings(cmd, "The version is sealed, and keeps its scores of these samples. Other scores are not stored.")
 	}
 	if needsSeal && posted.Accepted > 0 {
-		noteUnwatched(c, line, version, posted.Accepted)
+		noteUnwatched(ctx, cmd, line, version, posted.Accepted)
 	}
-	return showPosted(c, posted)
+	return showPosted(cmd, posted)
 }
 
 // captureConstant returns the value of a capture field's flag, unless that has named a column of the table.
-func captureConstant(c *cli.Context, table *outcomes.OutcomeTable, field string) string {
-	value := c.String(strings.ReplaceAll(field, "_", "-"))
+func captureConstant(cmd *cli.Command, table *outcomes.OutcomeTable, field string) string {
+	value := cmd.String(strings.ReplaceAll(field, "_", "-"))
 	if value == "" || firstRow(table)[field] != nil {
 		return ""
 	}
 
 	if field == "captured_by" { // the server rejects a misspelled column of times
-		fmt.Fprintf(c.App.ErrWriter, "All rows get the source %q.\n", value)
+		fmt.Fprintf(cmd.ErrWriter, "All rows get the source %q.\n", value)
 	}
 	return value
 }
@@ -138,11 +139,11 @@ func beginsUndatedAndReal(table *outcomes.OutcomeTable) bool {
 }
 
 // noteUnwatched says that a version raises no alerts, if it is unsealed and had outcomes before this push.
-func noteUnwatched(c *cli.Context, line, version string, pushed int64) {
-	models, _ := cmdutil.NewClient(c).Models(c.Context) // the push has succeeded, so a failure only costs the note
+func noteUnwatched(ctx context.Context, cmd *cli.Command, line, version string, pushed int64) {
+	models, _ := cmdutil.NewClient(cmd).Models(ctx) // the push has succeeded, so a failure only costs the note
 	for _, m := range models {
 		if m.ModelLine == line && m.Version == version && !m.Sealed && m.Rows > pushed {
-			fmt.Fprintf(c.App.ErrWriter,
+			fmt.Fprintf(cmd.ErrWriter,
 				"%s@%s is not watched until it is sealed, or its results have captured_at: push them with --captured-at.\n",
 				line, version)
 		}
@@ -158,23 +159,23 @@ func pushFlags(columns []loop.OutcomeColumn) []cli.Flag {
 	}, tableinput.ReadFlags())
 }
 
-func checkFormat(c *cli.Context) error {
-	if format := c.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
+func checkFormat(cmd *cli.Command) error {
+	if format := cmd.String("format"); format != "" && !slices.Contains(tableinput.RowFormats, format) {
 		return usage.Errorf("--format is %s, not %q", humanize.List(tableinput.RowFormats), format)
 	}
 	return nil
 }
 
 // printWarnings prints a server's warnings, which it sends one per line.
-func printWarnings(c *cli.Context, warnings string) {
+func printWarnings(cmd *cli.Command, warnings string) {
 	for line := range strings.Lines(warnings) {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: "+humanize.Printable(strings.TrimSpace(line)))
+		fmt.Fprintln(cmd.ErrWriter, "Warning: "+humanize.Printable(strings.TrimSpace(line)))
 	}
 }
 
-func showPosted(c *cli.Context, posted api.Posted) error {
-	printWarnings(c, posted.Warning)
-	return cmdutil.Show(c, posted, func(w io.Writer) {
+func showPosted(cmd *cli.Command, posted api.Posted) error {
+	printWarnings(cmd, posted.Warning)
+	return cmdutil.Show(cmd, posted, func(w io.Writer) {
 		if posted.DuplicateOf != 0 {
 			fmt.Fprintf(w, "duplicate: these rows were already accepted at sequence %d\n", posted.DuplicateOf)
 			return

@@ -2,28 +2,29 @@ package datacmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 )
 
-func showOutcomes(c *cli.Context, model string) error {
+func showOutcomes(ctx context.Context, cmd *cli.Command, model string) error {
 	line, version, err := cmdutil.ParseModelVersion(model)
 	if err != nil {
 		return err
 	}
-	if err := cmdutil.RequireSpace(c); err != nil {
+	if err := cmdutil.RequireSpace(ctx, cmd); err != nil {
 		return err
 	}
-	summary, err := cmdutil.NewClient(c).
-		OutcomeSummary(c.Context, line, version, c.String("space"), c.String("task"), c.String("eval-set"))
-	return cmdutil.ShowResult(c, summary, err, writeOutcomes)
+	summary, err := cmdutil.NewClient(cmd).
+		OutcomeSummary(ctx, line, version, cmd.String("space"), cmd.String("task"), cmd.String("eval-set"))
+	return cmdutil.ShowResult(cmd, summary, err, writeOutcomes)
 }
 
 func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {

@@ -1,11 +1,12 @@
 package datacmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -41,19 +42,19 @@ Examples:
 			flags.String("where",
 				"include only this `SLICE`, such as 'light=low & glove=yes', with any number of conditions"),
 		},
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) (err error) {
-			if err := cmdutil.RequireFlags(c, "from"); err != nil {
+		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) (err error) {
+			if err := cmdutil.RequireFlags(cmd, "from"); err != nil {
 				return err
 			}
 
-			request := api.Publish{Name: name, Owner: c.String("owner"), Reason: c.String("reason")}
-			if from := c.StringSlice("from"); len(from) > 1 {
+			request := api.Publish{Name: name, Owner: cmd.String("owner"), Reason: cmd.String("reason")}
+			if from := cmd.StringSlice("from"); len(from) > 1 {
 				request.Sources = from
 			} else {
 				request.From = from[0]
 			}
 
-			request.Mix, err = parseMix(c.StringSlice("mix"))
+			request.Mix, err = parseMix(cmd.StringSlice("mix"))
 			if err != nil {
 				return err
 			}
@@ -61,17 +62,17 @@ Examples:
 				return usage.Errorf("--mix requires more than one --from")
 			}
 
-			if where := c.String("where"); strings.TrimSpace(where) != "" {
+			if where := cmd.String("where"); strings.TrimSpace(where) != "" {
 				request.Where, err = spec.ParsePredicates(where)
 				if err != nil {
 					return err
 				}
 			}
 
-			client, progress := cmdutil.OperationClient(c)
-			defer progress.Close()
-			published, err := client.PublishDataset(c.Context, request)
-			return cmdutil.ShowResult(c, published, err, writePublished)
+			client, progress := cmdutil.OperationClient(cmd)
+			defer progress.Close(ctx)
+			published, err := client.PublishDataset(ctx, request)
+			return cmdutil.ShowResult(cmd, published, err, writePublished)
 		}),
 	}
 }

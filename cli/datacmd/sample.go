@@ -1,12 +1,13 @@
 package datacmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -23,7 +24,7 @@ func SampleCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "sample",
 		Usage: "trace a sample's lineage, or withdraw or erase samples",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:      "why",
 				Usage:     "show why a sample was generated and which models were trained on it",
@@ -32,13 +33,13 @@ func SampleCommand() *cli.Command {
 
 Example:
    hone sample why sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08`,
-				Action: cmdutil.OneArg("DIGEST", func(c *cli.Context, text string) error {
+				Action: cmdutil.OneArg("DIGEST", func(ctx context.Context, cmd *cli.Command, text string) error {
 					digest, err := sample.ParseDigest(text)
 					if err != nil {
 						return usage.Errorf("%v", err)
 					}
-					lineage, err := cmdutil.NewClient(c).Why(c.Context, digest)
-					return cmdutil.ShowResult(c, lineage, err, writeWhy)
+					lineage, err := cmdutil.NewClient(cmd).Why(ctx, digest)
+					return cmdutil.ShowResult(cmd, lineage, err, writeWhy)
 				}),
 			},
 			{
@@ -55,19 +56,23 @@ published in NAME.revised and in later rounds.
 
 Example:
    hone sample withdraw sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --reason "the label is mirrored"`,
-				Action: func(c *cli.Context) error {
-					if c.NArg() == 0 {
+				Action: func(ctx context.Context, cmd *cli.Command) error {
+					if cmd.NArg() == 0 {
 						return usage.Errorf("at least one sample digest is required")
 					}
 
-					digests, err := cmdutil.ParseDigests(c)
+					digests, err := cmdutil.ParseDigests(cmd)
 					if err != nil {
 						return err
 					}
 
-					request := api.Withdraw{Digests: digests, Steer: cmdutil.AuditInfo(c), Only: c.StringSlice("only")}
-					out, err := cmdutil.NewClient(c).Withdraw(c.Context, request)
-					return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.Withdrawn) {
+					request := api.Withdraw{
+						Digests: digests,
+						Steer:   cmdutil.AuditInfo(cmd),
+						Only:    cmd.StringSlice("only"),
+					}
+					out, err := cmdutil.NewClient(cmd).Withdraw(ctx, request)
+					return cmdutil.ShowResult(cmd, out, err, func(w io.Writer, out *api.Withdrawn) {
 						switch out.Samples {
 						case 0:
 							fmt.Fprintln(w, "Nothing changed: all were already withdrawn")

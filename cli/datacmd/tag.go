@@ -3,6 +3,7 @@ package datacmd
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -27,7 +28,7 @@ func TagCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "tag",
 		Usage: "label real images with factor levels, using classifiers trained on samples",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:      "learn",
 				Usage:     "train a tagger for each factor on a campaign's samples",
@@ -38,6 +39,7 @@ func TagCommand() *cli.Command {
 						Name:        "encoder",
 						Usage:       "the image encoder: the `NAME` of a model on huggingface.co, or its folder; several are compared, and 'none' uses no encoder",
 						DefaultText: "facebook/dinov2-small",
+						Config:      cli.StringConfig{TrimSpace: true},
 					},
 					flags.Strings("factors", "train only for these `FACTORS`, comma-separated"),
 					flags.Int("samples", 2000, "train on at most `N` samples"),
@@ -145,20 +147,20 @@ type (
 	}
 )
 
-func tagLearn(c *cli.Context, dataset string) error {
+func tagLearn(ctx context.Context, cmd *cli.Command, dataset string) error {
 	options := map[string]any{
 		"dataset": dataset,
-		"tagger":  c.String("tagger"),
-		"samples": c.Int("samples"),
-		"member":  c.String("member"),
-		"factors": namesIn(c, "factors"),
+		"tagger":  cmd.String("tagger"),
+		"samples": cmd.Int("samples"),
+		"member":  cmd.String("member"),
+		"factors": namesIn(cmd, "factors"),
 	}
-	if c.IsSet("encoder") {
-		options["encoders"] = namesIn(c, "encoder")
+	if cmd.IsSet("encoder") {
+		options["encoders"] = namesIn(cmd, "encoder")
 	}
 
-	result, err := runTagger[learntTaggers](c, "learn", options)
-	return cmdutil.ShowResult(c, result, err, func(w io.Writer, result *learntTaggers) {
+	result, err := runTagger[learntTaggers](ctx, cmd, "learn", options)
+	return cmdutil.ShowResult(cmd, result, err, func(w io.Writer, result *learntTaggers) {
 		var rows [][]string
 		for _, f := range result.Factors {
 			rows = append(rows, []string{f.Factor, humanize.Percent(f.Right), f.View, humanize.List(f.Levels)})
@@ -170,33 +172,33 @@ func tagLearn(c *cli.Context, dataset string) error {
 	})
 }
 
-func tagCheck(c *cli.Context, images string) error {
+func tagCheck(ctx context.Context, cmd *cli.Command, images string) error {
 	options := map[string]any{
 		"pictures": images,
-		"tagger":   c.String("tagger"),
-		"column":   c.String("column"),
-		"count":    c.Int("count"),
-		"terminal": c.Bool("terminal"),
-		"port":     c.Int("port"),
+		"tagger":   cmd.String("tagger"),
+		"column":   cmd.String("column"),
+		"count":    cmd.Int("count"),
+		"terminal": cmd.Bool("terminal"),
+		"port":     cmd.Int("port"),
 	}
-	result, err := runTagger[checkedImages](c, "check", options)
-	return cmdutil.ShowResult(c, result, err, func(w io.Writer, result *checkedImages) {
+	result, err := runTagger[checkedImages](ctx, cmd, "check", options)
+	return cmdutil.ShowResult(cmd, result, err, func(w io.Writer, result *checkedImages) {
 		fmt.Fprintf(w, "%d images are checked. To estimate shares for all images: hone tag apply %s\n",
 			result.Checked, humanize.ShellQuote(images))
 	})
 }
 
-func tagApply(c *cli.Context, images string) error {
+func tagApply(ctx context.Context, cmd *cli.Command, images string) error {
 	options := map[string]any{
 		"pictures":     images,
-		"tagger":       c.String("tagger"),
-		"column":       c.String("column"),
-		"tags":         c.String("tags"),
-		"observations": c.String("observations"),
-		"things":       c.Int("things"),
+		"tagger":       cmd.String("tagger"),
+		"column":       cmd.String("column"),
+		"tags":         cmd.String("tags"),
+		"observations": cmd.String("observations"),
+		"things":       cmd.Int("things"),
 	}
-	result, err := runTagger[taggedImages](c, "apply", options)
-	return cmdutil.ShowResult(c, result, err, writeTagged)
+	result, err := runTagger[taggedImages](ctx, cmd, "apply", options)
+	return cmdutil.ShowResult(cmd, result, err, writeTagged)
 }
 
 func writeTagged(w io.Writer, result *taggedImages) {
@@ -254,29 +256,31 @@ func writeTagged(w io.Writer, result *taggedImages) {
 func wholePercent(x float64) string { return fmt.Sprintf("%.0f%%", 100*x) }
 
 // namesIn returns the names in a repeatable, comma-separated flag, except for "none". The result is never nil.
-func namesIn(c *cli.Context, flag string) []string {
-	names := cmdutil.SplitList(strings.Join(c.StringSlice(flag), ","))
+func namesIn(cmd *cli.Command, flag string) []string {
+	names := cmdutil.SplitList(strings.Join(cmd.StringSlice(flag), ","))
 	return cmdutil.OrEmpty(slices.DeleteFunc(names, func(name string) bool { return name == "none" }))
 }
 
 // runTagger runs the embedded Python tagger and decodes its result. The tagger interacts with the user directly,
 // through standard error and the terminal.
-func runTagger[T any](c *cli.Context, function string, options map[string]any) (result T, _ error) {
+func runTagger[T any](
+	ctx context.Context, cmd *cli.Command, function string, options map[string]any,
+) (result T, _ error) {
 	arguments, err := json.Marshal(options)
 	if err != nil {
 		return result, err
 	}
-	python, err := pythonpackage.Open(c.Context, "hone tag")
+	python, err := pythonpackage.Open(ctx, "hone tag")
 	if err != nil {
 		return result, err
 	}
 	defer python.Close()
 
-	program := python.Command(c.Context, flags.Servers(c), "hone.tag.__main__", function, string(arguments))
+	program := python.Command(ctx, flags.Servers(cmd), "hone.tag.__main__", function, string(arguments))
 	var out bytes.Buffer
-	program.Stdin = c.App.Reader
+	program.Stdin = cmd.Reader
 	program.Stdout = &out
-	program.Stderr = c.App.ErrWriter
+	program.Stderr = cmd.ErrWriter
 	if err := program.Run(); err != nil {
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() > 0 {
 			return result, cmdutil.SilentExit(exit.ExitCode())

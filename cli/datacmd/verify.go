@@ -1,12 +1,13 @@
 package datacmd
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -46,23 +47,23 @@ both the training and evaluation splits, and erased samples, are reported but ar
 
 Example:
    hone dataset verify loop@12`,
-		Action: func(c *cli.Context) error {
-			dataset, err := namedDataset(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			dataset, err := namedDataset(ctx, cmd)
 			if err != nil {
 				return err
 			}
 
-			result, err := verify(c, cmdutil.NewClient(c), dataset)
+			result, err := verify(ctx, cmd, cmdutil.NewClient(cmd), dataset)
 			if err != nil {
 				return err
 			}
-			provenance, err := cmdutil.NewClient(c).Provenance(c.Context, dataset.Name, dataset.Version, true /* shared */)
+			provenance, err := cmdutil.NewClient(cmd).Provenance(ctx, dataset.Name, dataset.Version, true /* shared */)
 			if err != nil {
 				return err
 			}
 
 			result.Shared = provenance.Shared
-			err = cmdutil.Show(c, result, func(w io.Writer) {
+			err = cmdutil.Show(cmd, result, func(w io.Writer) {
 				writeVerified(w, result)
 				cmdutil.WarnOfLeakage(w, &dataset, result.Shared)
 			})
@@ -80,11 +81,11 @@ Example:
 
 // verify checks a version's manifest, and then its samples. What is wrong with the dataset goes into the result's
 // Faults; an error means that the check could not be completed.
-func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, error) {
+func verify(ctx context.Context, cmd *cli.Command, client *api.Client, d api.Dataset) (*VerifyResult, error) {
 	v := &VerifyResult{Name: d.Name, Version: d.Version, Faults: []string{}}
 	fault := func(format string, args ...any) { v.Faults = append(v.Faults, fmt.Sprintf(format, args...)) }
 
-	body, err := client.OpenManifest(c.Context, d.Name, d.Version)
+	body, err := client.OpenManifest(ctx, d.Name, d.Version)
 	if err != nil {
 		return nil, err
 	}
@@ -144,9 +145,9 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 	}
 
 	// The client hashes every sample again and stops at the first that differs.
-	for s, err := range export.Download(c.Context, client, humanize.Versioned(d.Name, d.Version), rows, digests) {
-		if c.Context.Err() != nil {
-			return nil, c.Context.Err()
+	for s, err := range export.Download(ctx, client, humanize.Versioned(d.Name, d.Version), rows, digests) {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
 		}
 		if errors.Is(err, loop.ErrUnavailable) {
 			return nil, err // not a fault of the dataset

@@ -1,12 +1,13 @@
 package deletecmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -29,9 +30,11 @@ the bytes.
 
 Example:
    hone dataset delete field@2 --reason "the licence has ended"`,
-		Action: cmdutil.OnVersioned("NAME[@VERSION]", func(c *cli.Context, name string, version int) error {
-			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
-				return client.DeleteDataset(c.Context, name, api.DeleteDataset{Version: version, Delete: d})
+		Action: cmdutil.OnVersioned("NAME[@VERSION]", func(
+			ctx context.Context, cmd *cli.Command, name string, version int,
+		) error {
+			return confirmAndDelete(ctx, cmd, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+				return client.DeleteDataset(ctx, name, api.DeleteDataset{Version: version, Delete: d})
 			})
 		}),
 	}
@@ -50,10 +53,10 @@ its cost stay, and its name cannot be used again. hone lake gc then frees the by
 
 Example:
    hone campaign delete trial --reason "superseded by loop"`,
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
-				return client.DeleteCampaign(c.Context, name, api.DeleteCampaign{
-					OnlyRejected: c.Bool("only-rejected"),
+		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
+			return confirmAndDelete(ctx, cmd, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+				return client.DeleteCampaign(ctx, name, api.DeleteCampaign{
+					OnlyRejected: cmd.Bool("only-rejected"),
 					Delete:       d,
 				})
 			})
@@ -79,16 +82,16 @@ table, and the other rows and the labels of the same examples. Any other conditi
 
 Example:
    hone outcomes delete --space shapes --where "example LIKE 'patient-17/%'" --reason "request 2041"`,
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			if err := cmdutil.RequireFlags(c, "space", "where"); err != nil {
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			if err := cmdutil.RequireFlags(cmd, "space", "where"); err != nil {
 				return err
 			}
 
-			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
-				return client.DeleteRows(c.Context, api.DeleteRows{
-					Space:  c.String("space"),
-					Table:  c.String("table"),
-					Where:  c.String("where"),
+			return confirmAndDelete(ctx, cmd, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+				return client.DeleteRows(ctx, api.DeleteRows{
+					Space:  cmd.String("space"),
+					Table:  cmd.String("table"),
+					Where:  cmd.String("where"),
 					Delete: d,
 				})
 			})
@@ -113,25 +116,25 @@ hone lake gc then removes the bytes.
 
 Example:
    hone sample erase --space shapes --where "example LIKE 'patient-17/%'" --reason "request 2041"`,
-		Action: func(c *cli.Context) error {
-			erase := api.Erase{Space: c.String("space"), Where: c.String("where")}
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			erase := api.Erase{Space: cmd.String("space"), Where: cmd.String("where")}
 
 			// Exactly one of the two forms must be given, and a condition needs both of its flags.
 			byCondition := erase.Space != "" || erase.Where != ""
-			byDigests := c.NArg() > 0
+			byDigests := cmd.NArg() > 0
 			incomplete := (erase.Space == "") != (erase.Where == "")
 			if byCondition == byDigests || incomplete {
 				return usage.Errorf("give either digests, or --space and --where")
 			}
-			digests, err := cmdutil.ParseDigests(c)
+			digests, err := cmdutil.ParseDigests(cmd)
 			if err != nil {
 				return err
 			}
 
 			erase.Digests = digests
-			return confirmAndDelete(c, func(client *api.Client, d api.Delete) (api.Deletion, error) {
+			return confirmAndDelete(ctx, cmd, func(client *api.Client, d api.Delete) (api.Deletion, error) {
 				erase.Delete = d
-				return client.Erase(c.Context, erase)
+				return client.Erase(ctx, erase)
 			})
 		},
 	}
@@ -148,18 +151,18 @@ func UnsealCommand() *cli.Command {
 
 Example:
    hone model unseal detector@7 --reason "the night set is missing"`,
-		Action: cmdutil.OneArg("LINE@VERSION", func(c *cli.Context, model string) error {
+		Action: cmdutil.OneArg("LINE@VERSION", func(ctx context.Context, cmd *cli.Command, model string) error {
 			line, version, err := cmdutil.ParseModelVersion(model)
 			if err != nil {
 				return err
 			}
-			if err := cmdutil.RequireFlags(c, "reason"); err != nil {
+			if err := cmdutil.RequireFlags(cmd, "reason"); err != nil {
 				return err
 			}
 
-			d, err := cmdutil.NewClient(c).
-				UnsealModel(c.Context, line, version, api.Delete{Steer: cmdutil.AuditInfo(c)})
-			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.Deletion) {
+			d, err := cmdutil.NewClient(cmd).
+				UnsealModel(ctx, line, version, api.Delete{Steer: cmdutil.AuditInfo(cmd)})
+			return cmdutil.ShowResult(cmd, d, err, func(w io.Writer, d *api.Deletion) {
 				cmdutil.Paragraph(w, "", "Model version "+d.Name+" is no longer sealed.")
 			})
 		}),
@@ -176,10 +179,10 @@ deleted dataset or campaign for a file of hone cluster snapshot.
 
 Example:
    hone lake deletions`,
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			list, err := cmdutil.NewClient(c).DeletionList(c.Context)
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			list, err := cmdutil.NewClient(cmd).DeletionList(ctx)
 			deletions := append(slices.Clip(list.Deletions), list.Unfinished...)
-			return cmdutil.ShowList(c, deletions, err, writeDeletions)
+			return cmdutil.ShowList(cmd, deletions, err, writeDeletions)
 		}),
 	}
 }

@@ -1,13 +1,14 @@
 package deletecmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -32,21 +33,23 @@ func deletionFlags(own ...cli.Flag) []cli.Flag {
 
 // confirmAndDelete performs a deletion through send. Unless the user passed --yes, it first shows a dry run and asks
 // for confirmation.
-func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.Deletion, error)) error {
-	client, _ := cmdutil.OperationClient(c) // a deletion has no total, and so no progress bar to close
-	request, err := deletionRequest(c)
+func confirmAndDelete(
+	ctx context.Context, cmd *cli.Command, send func(*api.Client, api.Delete) (api.Deletion, error),
+) error {
+	client, _ := cmdutil.OperationClient(cmd) // a deletion has no total, and so no progress bar to close
+	request, err := deletionRequest(cmd)
 	if err != nil {
 		return err
 	}
 
-	if !request.DryRun && !c.Bool("yes") {
+	if !request.DryRun && !cmd.Bool("yes") {
 		plan, err := send(client, api.Delete{Steer: request.Steer, DryRun: true})
 		if err != nil {
 			return err
 		}
 
-		writeDeletion(c.App.ErrWriter, &plan)
-		if err := confirm(c); err != nil {
+		writeDeletion(cmd.ErrWriter, &plan)
+		if err := confirm(cmd); err != nil {
 			return err
 		}
 
@@ -55,18 +58,18 @@ func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.De
 	}
 
 	d, err := send(client, request)
-	if c.Context.Err() != nil && !request.DryRun {
-		cmdutil.Notef(c,
+	if ctx.Err() != nil && !request.DryRun {
+		cmdutil.Notef(cmd,
 			"Interrupted. The deletion continues on the server: hone operation list shows its progress, and hone lake deletions its result.")
-		cmdutil.Notef(c,
+		cmdutil.Notef(cmd,
 			"If the leader fails first, nothing is deleted: repeat the command unless the deletion is listed with a number.")
 	}
-	return cmdutil.ShowResult(c, d, err, writeDeletion)
+	return cmdutil.ShowResult(cmd, d, err, writeDeletion)
 }
 
 // deletionRequest reads the flags of every deletion.
-func deletionRequest(c *cli.Context) (api.Delete, error) {
-	request := api.Delete{Steer: cmdutil.AuditInfo(c), DryRun: c.Bool("dry-run")}
+func deletionRequest(cmd *cli.Command) (api.Delete, error) {
+	request := api.Delete{Steer: cmdutil.AuditInfo(cmd), DryRun: cmd.Bool("dry-run")}
 	if !request.DryRun && strings.TrimSpace(request.Reason) == "" {
 		return request, usage.Errorf("--reason is required; it is kept, so it should not name a person")
 	}
@@ -74,11 +77,11 @@ func deletionRequest(c *cli.Context) (api.Delete, error) {
 }
 
 // confirm returns an error unless the user agrees to the deletion that was shown.
-func confirm(c *cli.Context) error {
-	if !cmdutil.Interactive(c) {
+func confirm(cmd *cli.Command) error {
+	if !cmdutil.Interactive(cmd) {
 		return usage.Errorf("nothing was deleted: there is no terminal to confirm it on, so pass --yes")
 	}
-	confirmed, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter, "This cannot be undone. Delete it?")
+	confirmed, err := cmdutil.Confirm(cmd.Reader, cmd.ErrWriter, "This cannot be undone. Delete it?")
 	if err != nil || !confirmed {
 		return errors.Join(err, errors.New("nothing was deleted"))
 	}

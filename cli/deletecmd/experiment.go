@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -34,28 +34,28 @@ Example:
 	}
 }
 
-func deleteExperiment(c *cli.Context, name string) error {
-	client, _ := cmdutil.OperationClient(c) // a deletion has no total, and so no progress bar to close
-	request, err := deletionRequest(c)
+func deleteExperiment(ctx context.Context, cmd *cli.Command, name string) error {
+	client, _ := cmdutil.OperationClient(cmd) // a deletion has no total, and so no progress bar to close
+	request, err := deletionRequest(cmd)
 	if err != nil {
 		return err
 	}
-	parts, err := findParts(c.Context, client, name)
+	parts, err := findParts(ctx, client, name)
 	if err != nil || request.DryRun {
-		return cmdutil.ShowResult(c, parts, err, writeParts)
+		return cmdutil.ShowResult(cmd, parts, err, writeParts)
 	}
 
-	if !c.Bool("yes") {
-		writeParts(c.App.ErrWriter, &parts)
-		if err := confirm(c); err != nil {
+	if !cmd.Bool("yes") {
+		writeParts(cmd.ErrWriter, &parts)
+		if err := confirm(cmd); err != nil {
 			return err
 		}
 	}
-	if err := parts.delete(c.Context, client, request); err != nil {
+	if err := parts.delete(ctx, client, request); err != nil {
 		return fmt.Errorf("%w; to delete the rest of the experiment, repeat the command", err)
 	}
 	parts.DryRun = false
-	return cmdutil.ShowResult(c, parts, nil, writeParts)
+	return cmdutil.ShowResult(cmd, parts, nil, writeParts)
 }
 
 // delete ends with the arms' campaigns, because the server forgets the experiment with the last of them.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
@@ -53,59 +53,59 @@ Examples:
 			flags.Int("workers", 2, "number of workers to start"),
 			flags.Bool("verbose", "log progress as well as problems"),
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
 			if os.Getenv(scriptVariable) != "" {
-				return runScript(c.Context, c.Args().Slice())
+				return runScript(ctx, cmd.Args().Slice())
 			}
-			if c.NArg() > 0 {
-				return usage.Errorf("demo takes no arguments, got %q", c.Args().First())
+			if cmd.NArg() > 0 {
+				return usage.Errorf("demo takes no arguments, got %q", cmd.Args().First())
 			}
 
 			d := &demo{
-				seed:    c.Uint64("seed"),
-				keep:    c.Bool("keep"),
-				dir:     c.String("data"),
-				workers: c.Int("workers"),
+				seed:    cmd.Uint64("seed"),
+				keep:    cmd.Bool("keep"),
+				dir:     cmd.String("data"),
+				workers: cmd.Int("workers"),
 				size:    fullSize,
 				started: time.Now(),
-				logger:  worker.Logger(c),
+				logger:  worker.Logger(cmd),
 			}
 
-			switch c.String("world") {
+			switch cmd.String("world") {
 			case "planted":
 			case "null":
 				d.world.Null = true
 			default:
-				return usage.Errorf("--world %q: planted or null", c.String("world"))
+				return usage.Errorf("--world %q: planted or null", cmd.String("world"))
 			}
 
 			if d.workers < 1 || d.workers > 64 {
 				return usage.Errorf("--workers %d: 1 to 64", d.workers)
 			}
-			if c.Bool("quick") {
+			if cmd.Bool("quick") {
 				d.size = Quick
 			}
 
 			// Machine-readable output must be alone on stdout.
-			machineReadable := c.String("output") != cmdutil.OutputTable
-			d.screen = newScreen(c.App.Writer, c.App.ErrWriter, machineReadable, d.size)
+			machineReadable := cmd.String("output") != cmdutil.OutputTable
+			d.screen = newScreen(cmd.Writer, cmd.ErrWriter, machineReadable, d.size)
 
-			if c.Bool("nightly") {
+			if cmd.Bool("nightly") {
 				if d.world.Null {
 					return usage.Errorf("--nightly has a world of its own: omit --world")
 				}
 				d.keep = d.keep || !machineReadable
 				d.calendar = &fullCalendar
-				if c.Bool("quick") {
+				if cmd.Bool("quick") {
 					d.calendar = &quickCalendar
 				}
 			}
 
 			// With --keep, print the result before waiting for Ctrl-C.
 			d.printResult = func(r any) error {
-				return cmdutil.Show(c, r, func(io.Writer) {}) // the screen has already shown the table
+				return cmdutil.Show(cmd, r, func(io.Writer) {}) // the screen has already shown the table
 			}
-			return d.run(c.Context)
+			return d.run(ctx)
 		},
 	}
 }

@@ -3,7 +3,7 @@ package flags
 import (
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // String returns a text flag that is empty by default.
@@ -26,9 +26,9 @@ func Bool(name, usage string) cli.Flag {
 	return &cli.BoolFlag{Name: name, Usage: usage}
 }
 
-// Strings returns a text flag that may be repeated.
+// Strings returns a text flag that may be repeated. Spaces around each value are dropped.
 func Strings(name, usage string) cli.Flag {
-	return &cli.StringSliceFlag{Name: name, Usage: usage}
+	return &cli.StringSliceFlag{Name: name, Usage: usage, Config: cli.StringConfig{TrimSpace: true}}
 }
 
 // Int returns an integer flag with a default value.
@@ -43,7 +43,7 @@ func OptionalInt(name, usage, unset string) cli.Flag {
 
 // OptionalFloat returns a number flag. The help shows unset as the meaning of leaving it out.
 func OptionalFloat(name, usage, unset string) cli.Flag {
-	return &cli.Float64Flag{Name: name, Usage: usage, DefaultText: unset}
+	return &cli.FloatFlag{Name: name, Usage: usage, DefaultText: unset}
 }
 
 // Duration returns a duration flag with a default value.

@@ -1,18 +1,18 @@
 package flags
 
 import (
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 )
 
 // Servers returns --server, or "" if it has its default, which a Hone token's addresses replace.
-func Servers(c *cli.Context) string {
-	if !c.IsSet("server") {
+func Servers(cmd *cli.Command) string {
+	if !cmd.IsSet("server") {
 		return ""
 	}
-	return c.String("server")
+	return cmd.String("server")
 }
 
 // Client returns a client for --server, with the token from the environment.
-func Client(c *cli.Context) *api.Client { return api.FromEnv(Servers(c)) }
+func Client(cmd *cli.Command) *api.Client { return api.FromEnv(Servers(cmd)) }

@@ -1,13 +1,14 @@
 package fleetcmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -26,7 +27,7 @@ func AlertCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "alert",
 		Usage: "list, inspect, acknowledge and silence alerts",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:        "list",
 				Usage:       "list the alerts that have not ended, newest first (the default)",
@@ -75,9 +76,9 @@ Example:
 	}
 }
 
-func listAlerts(c *cli.Context) error {
-	list, err := cmdutil.RetryingClient(c).Alerts(c.Context, api.AlertOptions{All: c.Bool("all")})
-	return cmdutil.ShowResult(c, list, err, func(w io.Writer, list *api.AlertList) {
+func listAlerts(ctx context.Context, cmd *cli.Command) error {
+	list, err := cmdutil.RetryingClient(cmd).Alerts(ctx, api.AlertOptions{All: cmd.Bool("all")})
+	return cmdutil.ShowResult(cmd, list, err, func(w io.Writer, list *api.AlertList) {
 		if len(list.Alerts) == 0 {
 			fmt.Fprintln(w, "no alerts")
 			return
@@ -95,26 +96,26 @@ type shownAlert struct {
 	FailingExamples *api.Table `json:"failing_examples,omitempty"`
 }
 
-func showAlert(c *cli.Context, id string) error {
+func showAlert(ctx context.Context, cmd *cli.Command, id string) error {
 	if id == "" {
-		return cmdutil.Misusef(c, "the ID is empty")
+		return cmdutil.Misusef(cmd, "the ID is empty")
 	}
-	client := cmdutil.RetryingClient(c)
-	list, err := client.Alerts(c.Context, api.AlertOptions{ID: id})
+	client := cmdutil.RetryingClient(cmd)
+	list, err := client.Alerts(ctx, api.AlertOptions{ID: id})
 	if err != nil {
 		return err
 	}
 
 	shown := shownAlert{Alert: list.Alerts[0]}
 	if shown.Examples != "" {
-		examples, err := client.SQL(c.Context, shown.Examples, 0)
+		examples, err := client.SQL(ctx, shown.Examples, 0)
 		if err != nil {
-			cmdutil.Notef(c, "cannot list the failing examples: %v", err)
+			cmdutil.Notef(cmd, "cannot list the failing examples: %v", err)
 		} else {
 			shown.FailingExamples = &examples
 		}
 	}
-	return cmdutil.ShowResult(c, shown, nil, writeAlert)
+	return cmdutil.ShowResult(cmd, shown, nil, writeAlert)
 }
 
 func writeAlert(w io.Writer, a *shownAlert) {
@@ -140,22 +141,22 @@ func writeAlert(w io.Writer, a *shownAlert) {
 
 // setAlertStatus returns the action that gives an alert a status.
 func setAlertStatus(status string, requiredFlags ...string) cli.ActionFunc {
-	return cmdutil.OneArg("ID", func(c *cli.Context, id string) error {
-		if err := cmdutil.RequireFlags(c, requiredFlags...); err != nil {
+	return cmdutil.OneArg("ID", func(ctx context.Context, cmd *cli.Command, id string) error {
+		if err := cmdutil.RequireFlags(cmd, requiredFlags...); err != nil {
 			return err
 		}
 
-		change := api.SetAlertStatus{Status: status, Steer: cmdutil.AuditInfo(c)}
+		change := api.SetAlertStatus{Status: status, Steer: cmdutil.AuditInfo(cmd)}
 		if status == api.AlertSilenced {
-			span, err := period.Parse("--for", c.String("for"))
+			span, err := period.Parse("--for", cmd.String("for"))
 			if err != nil {
-				return cmdutil.Misusef(c, "%v", err)
+				return cmdutil.Misusef(cmd, "%v", err)
 			}
 			change.SilencedUntil = time.Now().Add(span).Format(time.RFC3339Nano)
 		}
 
-		alert, err := cmdutil.RetryingClient(c).SetAlertStatus(c.Context, id, change)
-		return cmdutil.ShowResult(c, alert, err, func(w io.Writer, a *api.Alert) {
+		alert, err := cmdutil.RetryingClient(cmd).SetAlertStatus(ctx, id, change)
+		return cmdutil.ShowResult(cmd, alert, err, func(w io.Writer, a *api.Alert) {
 			fmt.Fprintln(w, describe.FirstSentence(a.Summary))
 			fmt.Fprintln(w, describe.AlertChange(a))
 			if status != api.AlertOpen {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/goccy/go-yaml"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -28,9 +28,9 @@ import (
 // FleetCommand returns `hone fleet`.
 func FleetCommand() *cli.Command {
 	return &cli.Command{
-		Name:        "fleet",
-		Usage:       "plan GPU capacity and autoscaling",
-		Subcommands: []*cli.Command{fleetSimulateCommand(), fleetDraftCommand(), fleetRentCommand()},
+		Name:     "fleet",
+		Usage:    "plan GPU capacity and autoscaling",
+		Commands: []*cli.Command{fleetSimulateCommand(), fleetDraftCommand(), fleetRentCommand()},
 	}
 }
 
@@ -43,9 +43,9 @@ campaign.
 
 Example:
    hone fleet draft > fleet.yaml`,
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			client := cmdutil.NewClient(c)
-			s, err := client.Status(c.Context)
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			client := cmdutil.NewClient(cmd)
+			s, err := client.Status(ctx)
 			if err != nil {
 				return err
 			}
@@ -54,7 +54,7 @@ Example:
 			}
 
 			// The list has only summaries, so fetch each running campaign.
-			list, err := client.Campaigns(c.Context)
+			list, err := client.Campaigns(ctx)
 			if err != nil {
 				return err
 			}
@@ -64,27 +64,27 @@ Example:
 				if summary.State != api.CampaignRunning {
 					continue
 				}
-				campaign, err := client.Campaign(c.Context, summary.Name)
+				campaign, err := client.Campaign(ctx, summary.Name)
 				if err != nil {
 					return err
 				}
 				running = append(running, campaign)
 			}
 
-			gates, err := client.GateList(c.Context)
+			gates, err := client.GateList(ctx)
 			if err != nil {
 				return err
 			}
 
 			document := []byte(spacedraft.Fleet(s.Workers, running, gates.Pool.SampleSeconds, time.Now()))
-			if c.String("output") == cmdutil.OutputJSON {
+			if cmd.String("output") == cmdutil.OutputJSON {
 				document, err = yaml.YAMLToJSON(document)
 				if err != nil {
 					return err
 				}
 			}
 
-			_, err = c.App.Writer.Write(document)
+			_, err = cmd.Writer.Write(document)
 			return err
 		}),
 	}
@@ -108,13 +108,13 @@ FILE.
 Example:
    hone fleet simulate examples/fleet.yaml
    hone fleet simulate examples/fleet.yaml --more h100=200 --more h100=-50,h100-spot=50`,
-		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
-			f, err := cmdutil.ParseFile(c, path, spec.ParseFleet)
+		Action: cmdutil.OneArg("FILE", func(ctx context.Context, cmd *cli.Command, path string) error {
+			f, err := cmdutil.ParseFile(cmd, path, spec.ParseFleet)
 			if err != nil {
 				return err
 			}
 
-			for _, value := range c.StringSlice("more") {
+			for _, value := range cmd.StringSlice("more") {
 				change, err := parseFleetChange(value)
 				if err != nil {
 					return err
@@ -122,8 +122,8 @@ Example:
 				f.WhatIf = append(f.WhatIf, change)
 			}
 
-			results, err := simulateFleets(c, &f)
-			return cmdutil.ShowList(c, results, err, writeFleets)
+			results, err := simulateFleets(ctx, cmd, &f)
+			return cmdutil.ShowList(cmd, results, err, writeFleets)
 		}),
 	}
 }
@@ -144,7 +144,7 @@ func parseFleetChange(value string) (spec.FleetChange, error) {
 }
 
 // simulateFleets simulates the fleet as given and with each change.
-func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Result, err error) {
+func simulateFleets(ctx context.Context, cmd *cli.Command, f *spec.Fleet) (results []fleet.Result, err error) {
 	fleets := []spec.Fleet{*f}
 	names := []string{"as it is"}
 	for _, change := range f.WhatIf {
@@ -156,9 +156,9 @@ func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Result, err 
 		names = append(names, change.Name)
 	}
 
-	err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) error {
+	err = cmdutil.WithElapsed(ctx, cmd, "simulating", func(ctx context.Context) error {
 		for i := range fleets {
-			result, err := fleet.SimulateSpec(names[i], &fleets[i], c.Uint64("seed"), ctx.Err)
+			result, err := fleet.SimulateSpec(names[i], &fleets[i], cmd.Uint64("seed"), ctx.Err)
 			if err != nil {
 				return fmt.Errorf("%s: %w", names[i], err)
 			}

@@ -2,13 +2,14 @@ package fleetcmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -36,15 +37,15 @@ true". Start their workers with --pool. Poll every minute and scale to the resul
 Example:
    hone fleet rent fleet.yaml --within 2h
    hone fleet rent fleet.yaml --output json`,
-		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+		Action: cmdutil.OneArg("FILE", func(ctx context.Context, cmd *cli.Command, path string) error {
 			// A deadline is either a time or a duration. Only a duration sets Within.
-			within, err := loop.ParseDeadline(c.String("within"))
+			within, err := loop.ParseDeadline(cmd.String("within"))
 			if err != nil || within.Within == 0 {
-				return usage.Errorf("--within %q is not a duration: for example 1h, 30m or 2d", c.String("within"))
+				return usage.Errorf("--within %q is not a duration: for example 1h, 30m or 2d", cmd.String("within"))
 			}
 
 			timeLimit := time.Duration(within.Within) * time.Microsecond
-			pools, err := cmdutil.ParseFile(c, path, spec.ParsePools)
+			pools, err := cmdutil.ParseFile(cmd, path, spec.ParsePools)
 			if err != nil {
 				return err
 			}
@@ -64,14 +65,14 @@ Example:
 				}
 			})
 
-			if c.Bool("url") {
-				server := firstURL(cmp.Or(flags.Servers(c), flags.Client(c).Servers.String()))
-				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(server, rentable, timeLimit))
+			if cmd.Bool("url") {
+				server := firstURL(cmp.Or(flags.Servers(cmd), flags.Client(cmd).Servers.String()))
+				_, err := fmt.Fprintln(cmd.Writer, api.MachinesURL(server, rentable, timeLimit))
 				return err
 			}
 
-			m, err := cmdutil.NewClient(c).Machines(c.Context, rentable, timeLimit)
-			return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Machines) { writeMachines(w, rentable, m) })
+			m, err := cmdutil.NewClient(cmd).Machines(ctx, rentable, timeLimit)
+			return cmdutil.ShowResult(cmd, m, err, func(w io.Writer, m *api.Machines) { writeMachines(w, rentable, m) })
 		}),
 	}
 }

@@ -2,13 +2,14 @@ package fleetcmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/campaigncmd"
@@ -27,23 +28,23 @@ of disk use.
 
 Example:
    hone status --server http://127.0.0.1:7070`,
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			s, err := cmdutil.NewClient(c).Status(c.Context)
-			return cmdutil.ShowResult(c, s, err, func(w io.Writer, s *api.Status) {
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			s, err := cmdutil.NewClient(cmd).Status(ctx)
+			return cmdutil.ShowResult(cmd, s, err, func(w io.Writer, s *api.Status) {
 				writeCampaigns := campaigncmd.WriteCampaignTable // the list of problems has the causes of stalls
-				problems, err := cmdutil.NewClient(c).Attention(c.Context)
+				problems, err := cmdutil.NewClient(cmd).Attention(ctx)
 				if err != nil { // the status is still worth showing
 					writeCampaigns = campaigncmd.WriteCampaigns
 				}
 
-				loops, _ := cmdutil.NewClient(c).Loops(c.Context) // likewise
+				loops, _ := cmdutil.NewClient(cmd).Loops(ctx) // likewise
 				for _, l := range loops {
 					cmdutil.WriteLoop(w, &l, "nightly loop", l.Name)
 					fmt.Fprintln(w)
 					problems.Items = slices.DeleteFunc(problems.Items, func(item api.Attention) bool { return item.Space == l.Name })
 				}
 
-				baselines := campaigncmd.LoadBaselines(c, s.Campaigns...)
+				baselines := campaigncmd.LoadBaselines(ctx, cmd, s.Campaigns...)
 				writeStatus(w, s, func() { writeCampaigns(w, s.Campaigns, baselines) })
 				writeAttention(w, problems.Items)
 			})

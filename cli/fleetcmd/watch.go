@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"hone/api"
@@ -34,27 +34,27 @@ Example:
 		Flags: []cli.Flag{
 			flags.Duration("every", time.Second, "refresh every `TIME`, at least 250ms"),
 		},
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			interval := c.Duration("every")
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			interval := cmd.Duration("every")
 			if interval < time.Second/4 {
 				return usage.Errorf("--every must be at least 250ms, not %s", interval)
 			}
 
-			view := newLiveView(cmdutil.NewClient(c))
-			if err := view.refresh(c.Context, time.Now()); err != nil {
+			view := newLiveView(cmdutil.NewClient(cmd))
+			if err := view.refresh(ctx, time.Now()); err != nil {
 				return err
 			}
 
 			// Choose how to show each refresh: as JSON or YAML, as lines of a log, or redrawn on the terminal.
-			show := watchScreen(c.App.Writer, os.Getenv("NO_COLOR") == "")
+			show := watchScreen(cmd.Writer, os.Getenv("NO_COLOR") == "")
 			switch {
-			case c.String("output") != cmdutil.OutputTable:
-				show = func(v *liveView) error { return cmdutil.Show(c, v, nil) }
-			case !cmdutil.IsTerminal(c.App.Writer):
-				show = watchLines(c.App.Writer)
+			case cmd.String("output") != cmdutil.OutputTable:
+				show = func(v *liveView) error { return cmdutil.Show(cmd, v, nil) }
+			case !cmdutil.IsTerminal(cmd.Writer):
+				show = watchLines(cmd.Writer)
 			default:
-				fmt.Fprint(c.App.Writer, enterScreen)
-				defer fmt.Fprint(c.App.Writer, leaveScreen)
+				fmt.Fprint(cmd.Writer, enterScreen)
+				defer fmt.Fprint(cmd.Writer, leaveScreen)
 			}
 
 			tick := time.NewTicker(interval)
@@ -64,10 +64,10 @@ Example:
 				if err := show(view); err != nil {
 					return err
 				}
-				if !wait.For(c.Context, tick.C) {
+				if !wait.For(ctx, tick.C) {
 					return nil // Ctrl-C is the normal way to exit
 				}
-				if err := view.refresh(c.Context, time.Now()); err != nil && c.Context.Err() == nil {
+				if err := view.refresh(ctx, time.Now()); err != nil && ctx.Err() == nil {
 					view.Trouble = err.Error() // the server may come back
 				}
 			}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -24,18 +24,18 @@ func WorkerCommand() *cli.Command {
 are rejected far more often than the others'. The first hold lasts 15 minutes; the worker is then on
 probation and gets one unit at a time. hone status shows holds. Use these commands to override the
 automatic decision. hone work starts a worker.`,
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			runCommand(),
 			{
 				Name:        "list",
 				Usage:       "list the connected workers and their status",
 				Description: "Example:\n   hone worker list",
-				Action: cmdutil.NoArgs(func(c *cli.Context) error {
-					s, err := cmdutil.NewClient(c).Status(c.Context)
+				Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+					s, err := cmdutil.NewClient(cmd).Status(ctx)
 					if err != nil {
 						return err
 					}
-					return cmdutil.Show(c, s.Workers, func(w io.Writer) { writeWorkers(w, s.Workers) })
+					return cmdutil.Show(cmd, s.Workers, func(w io.Writer) { writeWorkers(w, s.Workers) })
 				}),
 			},
 			{
@@ -43,9 +43,9 @@ automatic decision. hone work starts a worker.`,
 				Usage:       "show a worker's idle reason, GPU health and past holds",
 				ArgsUsage:   "NAME",
 				Description: "Example:\n   hone worker show gpu-7",
-				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-					shown, err := findWorker(c.Context, cmdutil.NewClient(c), name)
-					return cmdutil.ShowResult(c, shown, err, writeWorker)
+				Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
+					shown, err := findWorker(ctx, cmdutil.NewClient(cmd), name)
+					return cmdutil.ShowResult(cmd, shown, err, writeWorker)
 				}),
 			},
 			steerWorkerCommand("hold",
@@ -89,9 +89,9 @@ func steerWorkerCommand(
 Example:
    hone worker %s gpu-7 --reason "its fan is loud"`, verb),
 		Flags: cmdutil.AuditFlags(),
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			updated, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
-			return cmdutil.ShowResult(c, updated, err, func(w io.Writer, updated *api.Worker) {
+		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
+			updated, err := steer(cmdutil.NewClient(cmd), ctx, name, cmdutil.AuditInfo(cmd))
+			return cmdutil.ShowResult(cmd, updated, err, func(w io.Writer, updated *api.Worker) {
 				fmt.Fprintf(w, "worker %s is %s; it generates %s\n",
 					updated.Name, cmp.Or(updated.Standing, "free"), cmdutil.CountNoun(updated.Busy, "unit"))
 			})

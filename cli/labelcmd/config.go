@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -33,7 +33,7 @@ func labellingConfig(request *api.LabelRequest, tool string) (string, error) {
 
 // writeConfig writes a labelling configuration, and names the lines that the file did not have before. The project
 // needs only those: it must keep the classes of its earlier annotations.
-func writeConfig(c *cli.Context, config, file string) error {
+func writeConfig(cmd *cli.Command, config, file string) error {
 	previous, _ := os.ReadFile(file) // the first export has none
 	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
 		return err
@@ -42,9 +42,9 @@ func writeConfig(c *cli.Context, config, file string) error {
 	known := strings.Split(string(previous), "\n")
 	added := lists.Filter(strings.Split(config, "\n"), func(line string) bool { return !slices.Contains(known, line) })
 	if len(previous) > 0 && len(added) > 0 {
-		cmdutil.Notef(c,
+		cmdutil.Notef(cmd,
 			"%s has changed. Add these lines to the labelling configuration of the project in Label Studio:", file)
-		cmdutil.WriteLines(c.App.ErrWriter, added)
+		cmdutil.WriteLines(cmd.ErrWriter, added)
 	}
 	return nil
 }

@@ -2,8 +2,9 @@ package labelcmd
 
 import (
 	"cmp"
+	"context"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/api/author"
@@ -28,16 +29,16 @@ func examplesToExport(request *api.LabelRequest, onlyNew bool) (names []string, 
 }
 
 // exportAndRecord tells the server of an export once its files are written. A token that may only read can still export.
-func exportAndRecord(c *cli.Context, request *api.LabelRequest, file string) error {
-	names, err := Export(c, request, file)
+func exportAndRecord(ctx context.Context, cmd *cli.Command, request *api.LabelRequest, file string) error {
+	names, err := Export(ctx, cmd, request, file)
 	if err != nil {
 		return err
 	}
 
 	exporter := cmp.Or(author.Default(), "an export")
-	err = cmdutil.NewClient(c).RecordExport(c.Context, request.Space, exporter, names, hasExtension(file, ".json"))
+	err = cmdutil.NewClient(cmd).RecordExport(ctx, request.Space, exporter, names, hasExtension(file, ".json"))
 	if err != nil {
-		cmdutil.Notef(c, "Warning: the server has not recorded this export, so the next one repeats these examples, "+
+		cmdutil.Notef(cmd, "Warning: the server has not recorded this export, so the next one repeats these examples, "+
 			"and their files may expire before their labels arrive: %v", err)
 	}
 	return nil

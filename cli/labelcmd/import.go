@@ -1,12 +1,13 @@
 package labelcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -18,36 +19,36 @@ import (
 
 // importFile records the labels in a table or in an export of Label Studio. It checks all before it posts any. If some
 // disagree, it records the others, and then fails.
-func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
-	answers, err := ReadAnswers(c, request, file)
+func importFile(ctx context.Context, cmd *cli.Command, request *api.LabelRequest, file string) error {
+	answers, err := ReadAnswers(ctx, cmd, request, file)
 	if err != nil {
 		return err
 	}
-	selection := labelling.Select(request, answers, c.Bool("overrule"))
-	noteAnswers(c, "Skipped, because their labels were corrected later", selection.Corrected)
-	if c.Bool("overrule") && selection.Corrected != nil {
-		cmdutil.Notef(c,
+	selection := labelling.Select(request, answers, cmd.Bool("overrule"))
+	noteAnswers(cmd, "Skipped, because their labels were corrected later", selection.Corrected)
+	if cmd.Bool("overrule") && selection.Corrected != nil {
+		cmdutil.Notef(cmd,
 			"--overrule undoes no correction. To do that, use the web UI, or a new table with only such rows.")
 	}
-	noteAnswers(c, "Warning: these undo corrections, because they were saved after them",
+	noteAnswers(cmd, "Warning: these undo corrections, because they were saved after them",
 		lists.Filter(selection.Replacing, func(a labelling.Answer) bool { return a.Restores }))
-	if err := confirmReplacements(c, selection.Replacing); err != nil {
+	if err := confirmReplacements(cmd, selection.Replacing); err != nil {
 		return err
 	}
 
-	client := cmdutil.NewClient(c)
+	client := cmdutil.NewClient(cmd)
 	r := labelling.Recorder{Client: client, Space: request.Space}
-	if err := r.Record(c.Context, selection.Posted, c.Bool("overrule")); err != nil {
+	if err := r.Record(ctx, selection.Posted, cmd.Bool("overrule")); err != nil {
 		return fmt.Errorf("after %s: %w", cmdutil.CountNoun(r.Total.Recorded, "new label"), err)
 	}
 	r.Total.Duplicates += len(selection.Corrected)
 
 	if isQueued(request) {
-		noteDeletedVersions(c, request, selection.Posted)
+		noteDeletedVersions(ctx, cmd, request, selection.Posted)
 	}
 
-	updated, err := client.LabelRequest(c.Context, request.Space, request.Name)
-	err = cmdutil.ShowResult(c, r.Total, err, func(w io.Writer, total *api.LabelsRecorded) {
+	updated, err := client.LabelRequest(ctx, request.Space, request.Name)
+	err = cmdutil.ShowResult(cmd, r.Total, err, func(w io.Writer, total *api.LabelsRecorded) {
 		fmt.Fprintf(w, "Recorded %s; %d of %d still open.\n",
 			cmdutil.CountNoun(total.Recorded, "new label"), updated.Open, updated.Total)
 	})
@@ -59,12 +60,14 @@ func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 }
 
 // ReadAnswers returns the answers in a table or in an export of Label Studio, in the request's spellings.
-func ReadAnswers(c *cli.Context, request *api.LabelRequest, file string) ([]labelling.Answer, error) {
+func ReadAnswers(
+	ctx context.Context, cmd *cli.Command, request *api.LabelRequest, file string,
+) ([]labelling.Answer, error) {
 	read := readTable
 	if hasExtension(file, ".json") {
 		read = readProject
 	}
-	answers, err := read(c, request, file)
+	answers, err := read(ctx, cmd, request, file)
 	if err != nil {
 		return nil, err
 	}
@@ -79,13 +82,13 @@ func ReadAnswers(c *cli.Context, request *api.LabelRequest, file string) ([]labe
 }
 
 // confirmReplacements names the answers that differ from a stored label. On a terminal, it asks before it goes on.
-func confirmReplacements(c *cli.Context, differing []labelling.Answer) error {
-	noteAnswers(c, "Answers that would replace a stored label", differing)
-	if len(differing) == 0 || c.Bool("overrule") || !cmdutil.Interactive(c) {
+func confirmReplacements(cmd *cli.Command, differing []labelling.Answer) error {
+	noteAnswers(cmd, "Answers that would replace a stored label", differing)
+	if len(differing) == 0 || cmd.Bool("overrule") || !cmdutil.Interactive(cmd) {
 		return nil
 	}
 
-	confirmed, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter, "Replace them?")
+	confirmed, err := cmdutil.Confirm(cmd.Reader, cmd.ErrWriter, "Replace them?")
 	if !confirmed {
 		return errors.Join(err, errors.New("nothing was recorded"))
 	}
@@ -93,9 +96,9 @@ func confirmReplacements(c *cli.Context, differing []labelling.Answer) error {
 }
 
 // noteAnswers prints a note that names some answers, if there are any.
-func noteAnswers(c *cli.Context, note string, answers []labelling.Answer) {
+func noteAnswers(cmd *cli.Command, note string, answers []labelling.Answer) {
 	names := lists.Map(answers, func(a labelling.Answer) string { return fmt.Sprintf("%q (%s)", a.Example, a.Position) })
 	if len(names) > 0 {
-		cmdutil.Notef(c, "%s: %s.", note, humanize.List(humanize.Abbreviate(names, 5)))
+		cmdutil.Notef(cmd, "%s: %s.", note, humanize.List(humanize.Abbreviate(names, 5)))
 	}
 }

@@ -1,11 +1,12 @@
 package labelcmd
 
 import (
+	"context"
 	"io"
 	"path/filepath"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/api/queuename"
@@ -22,7 +23,7 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name:  "label",
 		Usage: "label the real examples that a night or a training job asks for",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:        "list",
 				Usage:       "list the label requests and queues",
@@ -74,19 +75,21 @@ Example:
 }
 
 // onRequest returns an action that takes [REQUEST] FILE. With expired, a queue also has its expired requests.
-func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) error, expired bool) cli.ActionFunc {
-	return func(c *cli.Context) error {
+func onRequest(
+	action func(ctx context.Context, cmd *cli.Command, r *api.LabelRequest, file string) error, expired bool,
+) cli.ActionFunc {
+	return func(ctx context.Context, cmd *cli.Command) error {
 		name := ""
-		if c.NArg() != 1 {
-			if _, err := cmdutil.Arguments(c, "REQUEST", "FILE"); err != nil {
+		if cmd.NArg() != 1 {
+			if _, err := cmdutil.Arguments(cmd, "REQUEST", "FILE"); err != nil {
 				return err
 			}
-			name = c.Args().First()
+			name = cmd.Args().First()
 		}
-		file := c.Args().Get(c.NArg() - 1)
+		file := cmd.Args().Get(cmd.NArg() - 1)
 
-		client := cmdutil.NewClient(c)
-		requests, err := client.LabelRequests(c.Context, "", false /* open */)
+		client := cmdutil.NewClient(cmd)
+		requests, err := client.LabelRequests(ctx, "", false /* open */)
 		if err != nil {
 			return err
 		}
@@ -95,8 +98,8 @@ func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) err
 		if len(requests) == 0 && name != "" {
 			return loop.NotFound("", "there is no label request %q: see hone label list", name)
 		}
-		if c.Bool("finished") {
-			return exportFinished(c, requests, file)
+		if cmd.Bool("finished") {
+			return exportFinished(ctx, cmd, requests, file)
 		}
 
 		selected, err := onlyRequest(requests, name, expired)
@@ -106,14 +109,14 @@ func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) err
 
 		var request api.LabelRequest
 		if isQueue(&selected) {
-			request, err = client.LabelQueue(c.Context, selected.Space, selected.Dataset, expired)
+			request, err = client.LabelQueue(ctx, selected.Space, selected.Dataset, expired)
 		} else {
-			request, err = client.LabelRequest(c.Context, selected.Space, selected.Name)
+			request, err = client.LabelRequest(ctx, selected.Space, selected.Name)
 		}
 		if err != nil {
 			return err
 		}
-		return action(c, &request, file)
+		return action(ctx, cmd, &request, file)
 	}
 }
 
@@ -148,9 +151,9 @@ func onlyRequest(matching []api.LabelRequest, name string, expired bool) (api.La
 	return matching[0], nil
 }
 
-func list(c *cli.Context) error {
-	requests, err := cmdutil.NewClient(c).LabelRequests(c.Context, "", false)
-	return cmdutil.ShowList(c, requests, err, func(w io.Writer, requests []api.LabelRequest) {
+func list(ctx context.Context, cmd *cli.Command) error {
+	requests, err := cmdutil.NewClient(cmd).LabelRequests(ctx, "", false)
+	return cmdutil.ShowList(cmd, requests, err, func(w io.Writer, requests []api.LabelRequest) {
 		header := []string{"REQUEST", "SPACE", "EXAMPLES", "OPEN"}
 		cmdutil.WriteList(w, header, withQueues(requests), func(r api.LabelRequest) []string {
 			return cmdutil.Row(r.Name, r.Space, r.Total, r.Open)

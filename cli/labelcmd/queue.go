@@ -1,6 +1,7 @@
 package labelcmd
 
 import (
+	"context"
 	"fmt"
 	"image"
 	"os"
@@ -8,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/api/queuename"
@@ -60,11 +61,11 @@ type savedFile struct {
 
 // saveFiles downloads the main file of each queued example into a folder beside the exported file, since a name alone
 // does not say which day's folder has it. It returns the files by example.
-func saveFiles(c *cli.Context, names []string, exported string) (map[string]savedFile, error) {
+func saveFiles(ctx context.Context, cmd *cli.Command, names []string, exported string) (map[string]savedFile, error) {
 	folder := strings.TrimSuffix(filepath.Base(exported), filepath.Ext(exported)) + "-files"
 	saved := map[string]savedFile{}
-	err := labelling.EachSample(c.Context, cmdutil.NewClient(c), names, func(s labelling.Sample) error {
-		member := mainFile(c, &s, hasExtension(exported, ".json"))
+	err := labelling.EachSample(ctx, cmdutil.NewClient(cmd), names, func(s labelling.Sample) error {
+		member := mainFile(cmd, &s, hasExtension(exported, ".json"))
 
 		// An example's name may have any characters, so the file is named after its row.
 		file := savedFile{path: fmt.Sprintf("%s/%s-%d-%d.%s", folder, s.Dataset, s.Version, s.Row, member.Ext)}
@@ -78,11 +79,12 @@ func saveFiles(c *cli.Context, names []string, exported string) (map[string]save
 }
 
 // mainFile returns the file of a sample that a person needs to see. forBrowser converts an image as the web UI does.
-func mainFile(c *cli.Context, sample *labelling.Sample, forBrowser bool) loop.Member {
+func mainFile(cmd *cli.Command, sample *labelling.Sample, forBrowser bool) loop.Member {
 	if forBrowser {
 		shown, err := report.FullSize(sample.Members)
 		if err != nil {
-			cmdutil.Notef(c, "Warning: %q is exported as it is, and a browser may not show it: %v.", sample.String(), err)
+			cmdutil.Notef(cmd, "Warning: %q is exported as it is, and a browser may not show it: %v.",
+				sample.String(), err)
 		} else if shown.Bytes != nil {
 			return shown
 		}
@@ -104,8 +106,8 @@ func writeBeside(other, file string, content []byte) error {
 }
 
 // noteDeletedVersions names the first answers for examples whose files have gone with their dataset version.
-func noteDeletedVersions(c *cli.Context, request *api.LabelRequest, answers []labelling.Answer) {
-	versions, _ := cmdutil.NewClient(c).DatasetVersions(c.Context, request.Dataset) // it fails if all have expired
+func noteDeletedVersions(ctx context.Context, cmd *cli.Command, request *api.LabelRequest, answers []labelling.Answer) {
+	versions, _ := cmdutil.NewClient(cmd).DatasetVersions(ctx, request.Dataset) // it fails if all have expired
 	exists := lists.Set(lists.Map(versions, func(d api.Dataset) int { return d.Version }))
 	stored := labelling.ByExample(request.Examples)
 	late := lists.Filter(answers, func(a labelling.Answer) bool {
@@ -113,5 +115,5 @@ func noteDeletedVersions(c *cli.Context, request *api.LabelRequest, answers []la
 		item := stored[a.Example]
 		return item.At == "" && !item.Kept && !exists[example.Version]
 	})
-	noteAnswers(c, "Recorded, but left out of the datasets of answers, because their files have expired", late)
+	noteAnswers(cmd, "Recorded, but left out of the datasets of answers, because their files have expired", late)
 }

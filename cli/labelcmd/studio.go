@@ -1,11 +1,12 @@
 package labelcmd
 
 import (
+	"context"
 	"encoding/json"
 	"os"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -19,7 +20,9 @@ import (
 // readProject returns the request's answers in the export of a project, which may also have the tasks of other
 // requests, and of erased examples. It leaves those out, so that an old annotation can neither undo a correction nor
 // block a later round. It names those that the space has not stored.
-func readProject(c *cli.Context, request *api.LabelRequest, file string) ([]labelling.Answer, error) {
+func readProject(
+	ctx context.Context, cmd *cli.Command, request *api.LabelRequest, file string,
+) ([]labelling.Answer, error) {
 	answers, err := readTasks(file, request.Boxes)
 	asked := labelling.ByExample(request.Examples)
 	own := lists.Filter(answers, func(a labelling.Answer) bool { return asked[a.Example].Example != "" })
@@ -27,15 +30,15 @@ func readProject(c *cli.Context, request *api.LabelRequest, file string) ([]labe
 		return own, err
 	}
 
-	client := cmdutil.NewClient(c)
-	requests, err := client.LabelRequests(c.Context, request.Space, false)
+	client := cmdutil.NewClient(cmd)
+	requests, err := client.LabelRequests(ctx, request.Space, false)
 	if err != nil {
 		return nil, err
 	}
 	if isQueue(request) { // it has the examples of these requests, of which there may be thousands
 		requests = lists.Filter(requests, func(r api.LabelRequest) bool { return !hasName(&r, request.Name) })
 	}
-	items, err := results.Examples(c.Context, client, requests)
+	items, err := results.Examples(ctx, client, requests)
 	stored := labelling.ByExample(items)
 	unrecorded := lists.Filter(answers, func(a labelling.Answer) bool {
 		return asked[a.Example].Example == "" && !a.Equals(stored[a.Example].Label)
@@ -44,7 +47,7 @@ func readProject(c *cli.Context, request *api.LabelRequest, file string) ([]labe
 		return answers, err // the file is for another request, and the resolver rejects its first task
 	}
 
-	noteAnswers(c, "Left out new or changed answers that are not in "+request.Name+
+	noteAnswers(cmd, "Left out new or changed answers that are not in "+request.Name+
 		"; to record them, name their request", unrecorded)
 	return own, err
 }

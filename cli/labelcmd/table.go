@@ -1,10 +1,11 @@
 package labelcmd
 
 import (
+	"context"
 	"os"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -13,24 +14,26 @@ import (
 )
 
 // readTable returns the answers in the rows that have a label.
-func readTable(c *cli.Context, _ *api.LabelRequest, file string) (answers []labelling.Answer, _ error) {
-	table, err := tablefile.OpenTableFile(c.Context, file, tablefile.ReadOptions{
-		Sheet: c.String("sheet"),
+func readTable(
+	ctx context.Context, cmd *cli.Command, _ *api.LabelRequest, file string,
+) (answers []labelling.Answer, _ error) {
+	table, err := tablefile.OpenTableFile(ctx, file, tablefile.ReadOptions{
+		Sheet: cmd.String("sheet"),
 		Keep:  tablefile.MissingMarkers[1:], // all markers but the empty cell, because None and NA may be classes
 	})
 	if err != nil {
 		return nil, err
 	}
 	defer table.Close()
-	cmdutil.WriteLines(c.App.ErrWriter, table.NotesOf(nil))
+	cmdutil.WriteLines(cmd.ErrWriter, table.NotesOf(nil))
 
 	var savedAt time.Time // unknown for a pattern of several files
 	if info, err := os.Stat(file); err == nil {
 		savedAt = info.ModTime()
 	}
 
-	rows, err := table.Pairs(c.Context, "example", "label")
-	author := cmdutil.AuditInfo(c).Author
+	rows, err := table.Pairs(ctx, "example", "label")
+	author := cmdutil.AuditInfo(cmd).Author
 	for i, row := range rows {
 		example := row[0]
 		class := row[1]

@@ -2,13 +2,14 @@ package reviewcmd
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -33,9 +34,11 @@ func checkSheet(path string) error {
 }
 
 // download writes the items' files and their contact sheet, if the flags ask for them. It skips withdrawn samples.
-func download(c *cli.Context, client *api.Client, campaign string, items []api.ReviewItem) error {
-	dir := c.String("save")
-	sheetPath := c.String("sheet")
+func download(
+	ctx context.Context, cmd *cli.Command, client *api.Client, campaign string, items []api.ReviewItem,
+) error {
+	dir := cmd.String("save")
+	sheetPath := cmd.String("sheet")
 	if dir == "" && sheetPath == "" {
 		return nil
 	}
@@ -47,7 +50,7 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 			continue
 		}
 
-		members, err := client.ReviewFiles(c.Context, campaign, &item)
+		members, err := client.ReviewFiles(ctx, campaign, &item)
 		if err == nil && dir != "" {
 			err = saveMembers(dir, item.Sample, members)
 		}
@@ -69,7 +72,7 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 	}
 
 	destinations := slices.DeleteFunc([]string{dir, sheetPath}, func(s string) bool { return s == "" })
-	cmdutil.Notef(c, "Wrote %s to %s", sheet.Subtitle, strings.Join(destinations, " and "))
+	cmdutil.Notef(cmd, "Wrote %s to %s", sheet.Subtitle, strings.Join(destinations, " and "))
 	return nil
 }
 

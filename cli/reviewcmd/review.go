@@ -2,13 +2,14 @@ package reviewcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -55,8 +56,8 @@ Examples:
 			flags.String("verdict", "record the `VERDICT` accept, reject or wrong_label"),
 			flags.Bool("overrule", "let the judgement replace earlier acceptances"),
 		),
-		Action: func(c *cli.Context) error {
-			campaign, samples, err := arguments(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			campaign, samples, err := arguments(ctx, cmd)
 			if err != nil {
 				return err
 			}
@@ -67,10 +68,10 @@ Examples:
 					return usage.Errorf("%v", err)
 				}
 			}
-			if c.IsSet("verdict") {
-				return recordVerdicts(c, campaign, samples)
+			if cmd.IsSet("verdict") {
+				return recordVerdicts(ctx, cmd, campaign, samples)
 			}
-			return listSamples(c, campaign, samples)
+			return listSamples(ctx, cmd, campaign, samples)
 		},
 	}
 }
@@ -86,41 +87,41 @@ Examples:
 //	list [SAMPLE...]     list, if there is a campaign of that name    allowed
 //	list [SAMPLE...]     otherwise the server's only campaign         an error
 //	none                 the server's only campaign                   an error
-func arguments(c *cli.Context) (campaign string, samples []string, err error) {
-	first := c.Args().First()
-	rest := c.Args().Tail()
-	if c.NArg() > 0 && first != "list" && first != "show" {
+func arguments(ctx context.Context, cmd *cli.Command) (campaign string, samples []string, err error) {
+	first := cmd.Args().First()
+	rest := cmd.Args().Tail()
+	if cmd.NArg() > 0 && first != "list" && first != "show" {
 		return first, rest, nil
 	}
 
-	verdictErr := cmdutil.RejectFlags(c, " needs CAMPAIGN SAMPLE..., without list or show", "verdict")
+	verdictErr := cmdutil.RejectFlags(cmd, " needs CAMPAIGN SAMPLE..., without list or show", "verdict")
 
-	_, keyErr := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), first+"/"))
+	_, keyErr := loop.ParseKey(strings.TrimPrefix(cmd.Args().Get(1), first+"/"))
 	if secondIsCampaign := len(rest) > 0 && keyErr != nil; secondIsCampaign {
 		return rest[0], rest[1:], verdictErr
 	}
 
 	// If the look-up fails for another reason, keep the name: the command's own request will report the failure.
 	if first != "" {
-		if _, err := cmdutil.NewClient(c).Campaign(c.Context, first); !errors.Is(err, loop.ErrNotFound) {
+		if _, err := cmdutil.NewClient(cmd).Campaign(ctx, first); !errors.Is(err, loop.ErrNotFound) {
 			return first, rest, nil
 		}
 	}
-	campaign, err = cmdutil.OnlyCampaign(c)
+	campaign, err = cmdutil.OnlyCampaign(ctx, cmd)
 	return campaign, rest, cmp.Or(verdictErr, err)
 }
 
-func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
-	audit := cmdutil.AuditInfo(c)
+func recordVerdicts(ctx context.Context, cmd *cli.Command, campaign string, samples []string) error {
+	audit := cmdutil.AuditInfo(cmd)
 	request := api.Verdicts{
 		Samples:  samples,
-		Verdict:  loop.ReviewVerdict(c.String("verdict")),
+		Verdict:  loop.ReviewVerdict(cmd.String("verdict")),
 		Author:   audit.Author,
 		Reason:   audit.Reason,
-		Overrule: c.Bool("overrule"),
+		Overrule: cmd.Bool("overrule"),
 	}
 
-	if err := cmdutil.RejectFlags(c, " is for listing; --verdict applies to the samples that you name",
+	if err := cmdutil.RejectFlags(cmd, " is for listing; --verdict applies to the samples that you name",
 		"queue", "status", "limit", "sheet", "save"); err != nil {
 		return err
 	}
@@ -136,8 +137,8 @@ func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 		return usage.Errorf("the judgement %s needs a --reason", request.Verdict)
 	}
 
-	out, err := cmdutil.NewClient(c).RecordVerdicts(c.Context, campaign, request)
-	return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.VerdictsRecorded) {
+	out, err := cmdutil.NewClient(cmd).RecordVerdicts(ctx, campaign, request)
+	return cmdutil.ShowResult(cmd, out, err, func(w io.Writer, out *api.VerdictsRecorded) {
 		fmt.Fprintf(w, "Recorded %s for %s", request.Verdict, cmdutil.CountNoun(out.Recorded, "sample"))
 		if out.Duplicates > 0 {
 			fmt.Fprintf(w, "; %d already had that judgement", out.Duplicates)
@@ -151,42 +152,44 @@ func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 }
 
 // listSamples prints the named samples, or the queue if none is named. download serves --save and --sheet.
-func listSamples(c *cli.Context, campaign string, samples []string) error {
-	err := cmp.Or(cmdutil.RejectFlags(c, " needs --verdict", "overrule", "reason"), checkSheet(c.String("sheet")))
+func listSamples(ctx context.Context, cmd *cli.Command, campaign string, samples []string) error {
+	err := cmp.Or(cmdutil.RejectFlags(cmd, " needs --verdict", "overrule", "reason"), checkSheet(cmd.String("sheet")))
 	if err != nil {
 		return err
 	}
 
-	client := cmdutil.NewClient(c)
+	client := cmdutil.NewClient(cmd)
 	if len(samples) == 0 {
-		q, err := readQueue(c, client, campaign)
+		q, err := readQueue(ctx, cmd, client, campaign)
 		if err == nil {
-			err = download(c, client, campaign, q.Items)
+			err = download(ctx, cmd, client, campaign, q.Items)
 		}
-		return cmdutil.ShowResult(c, q, err, writeQueue)
+		return cmdutil.ShowResult(cmd, q, err, writeQueue)
 	}
 
-	if err := cmdutil.RejectFlags(c,
+	if err := cmdutil.RejectFlags(cmd,
 		" filters the queue, and cannot be used with named samples", "queue", "status", "limit"); err != nil {
 		return err
 	}
 
 	items := make([]api.ReviewItem, len(samples))
 	for i, sample := range samples {
-		items[i], err = client.ReviewItem(c.Context, campaign, sample)
+		items[i], err = client.ReviewItem(ctx, campaign, sample)
 		if err != nil {
 			return err
 		}
 	}
 
-	err = download(c, client, campaign, items)
-	return cmdutil.ShowList(c, items, err, writeItems)
+	err = download(ctx, cmd, client, campaign, items)
+	return cmdutil.ShowList(cmd, items, err, writeItems)
 }
 
 // readQueue reads pages until it has --limit samples.
-func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.ReviewQueue, err error) {
-	filter := api.ReviewFilter{Status: c.String("status"), Queue: c.String("queue")}
-	limit := c.Int("limit")
+func readQueue(
+	ctx context.Context, cmd *cli.Command, client *api.Client, campaign string,
+) (q api.ReviewQueue, err error) {
+	filter := api.ReviewFilter{Status: cmd.String("status"), Queue: cmd.String("queue")}
+	limit := cmd.Int("limit")
 	switch {
 	case limit < 1:
 		return q, usage.Errorf("--limit must be at least 1")
@@ -199,7 +202,7 @@ func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.Revie
 	items := []api.ReviewItem{}
 	for {
 		filter.Limit = min(maxPage, limit-len(items))
-		q, err = client.ReviewQueue(c.Context, campaign, filter)
+		q, err = client.ReviewQueue(ctx, campaign, filter)
 		if err != nil {
 			return q, err
 		}

@@ -1,9 +1,10 @@
 package runcmd
 
 import (
+	"context"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -82,61 +83,61 @@ func projectServerFlag() cli.Flag {
 		Name:        "server",
 		Usage:       "use the server at `URL`",
 		DefaultText: "start one",
-		EnvVars:     []string{"HONE_SERVER"},
+		Sources:     cli.EnvVars("HONE_SERVER"),
 	}
 }
 
 // action validates the flags, and runs or checks the project.
-func action(c *cli.Context) error {
+func action(ctx context.Context, cmd *cli.Command) error {
 	options := workspace.Options{
-		Dir:              c.Args().First(),
-		ServerURL:        c.String("server"),
-		Listen:           c.String("listen"),
-		Seeds:            c.Int("seeds"),
-		AllSeeds:         !c.IsSet("seeds"),
-		Jobs:             c.Int("jobs"),
-		Slots:            c.Int("slots"),
-		Resume:           c.Bool("resume"),
-		Fresh:            c.Bool("fresh"),
-		Keep:             c.Bool("keep"),
-		ExternalTraining: c.Bool("external-training"),
-		PassEnv:          c.StringSlice("pass-env"),
-		Stderr:           c.App.ErrWriter,
-		Terminal:         cmdutil.Terminal{Command: c},
+		Dir:              cmd.Args().First(),
+		ServerURL:        cmd.String("server"),
+		Listen:           cmd.String("listen"),
+		Seeds:            cmd.Int("seeds"),
+		AllSeeds:         !cmd.IsSet("seeds"),
+		Jobs:             cmd.Int("jobs"),
+		Slots:            cmd.Int("slots"),
+		Resume:           cmd.Bool("resume"),
+		Fresh:            cmd.Bool("fresh"),
+		Keep:             cmd.Bool("keep"),
+		ExternalTraining: cmd.Bool("external-training"),
+		PassEnv:          cmd.StringSlice("pass-env"),
+		Stderr:           cmd.ErrWriter,
+		Terminal:         cmdutil.NewTerminal(ctx, cmd),
 	}
-	if err := checkFlags(c, &options); err != nil {
+	if err := checkFlags(cmd, &options); err != nil {
 		return err
 	}
 
-	if c.Bool("check") {
-		return runner.Check(c.Context, options, func(result *runner.CheckResult) error {
-			return cmdutil.Show(c, result, func(w io.Writer) { writeCheckResult(w, result) })
+	if cmd.Bool("check") {
+		return runner.Check(ctx, options, func(result *runner.CheckResult) error {
+			return cmdutil.Show(cmd, result, func(w io.Writer) { writeCheckResult(w, result) })
 		})
 	}
 
 	if options.ServerURL != "" {
-		options.Client = cmdutil.NewClient(c)
+		options.Client = cmdutil.NewClient(cmd)
 	}
-	return experiment.Run(c.Context, options, func(result *experiment.Result) error {
-		return cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, result) })
+	return experiment.Run(ctx, options, func(result *experiment.Result) error {
+		return cmdutil.Show(cmd, result, func(w io.Writer) { writeResult(w, result) })
 	})
 }
 
-func checkFlags(c *cli.Context, o *workspace.Options) error {
+func checkFlags(cmd *cli.Command, o *workspace.Options) error {
 	switch {
-	case c.Bool("check") && (o.Fresh || o.Resume || o.Keep):
+	case cmd.Bool("check") && (o.Fresh || o.Resume || o.Keep):
 		return usage.Errorf("--check neither uses nor leaves an experiment: omit --fresh, --resume and --keep")
 	case o.Fresh && o.Resume:
 		return usage.Errorf("--fresh starts new campaigns, and --resume continues the last: pass one of them")
-	case c.NArg() > 1:
-		return usage.Errorf("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
+	case cmd.NArg() > 1:
+		return usage.Errorf("run takes one folder, got %d arguments; quote a path that has spaces", cmd.NArg())
 	case o.Seeds < 1 || o.Seeds > verdicts.MaxSeeds:
 		return usage.Errorf("--seeds %d: 1 to %d", o.Seeds, verdicts.MaxSeeds)
 	case o.Jobs < 1 || o.Jobs > 2*verdicts.MaxSeeds:
 		return usage.Errorf("--jobs %d: 1 to %d", o.Jobs, 2*verdicts.MaxSeeds)
-	case c.IsSet("slots") && (o.Slots < 1 || o.Slots > project.MaxSlots):
+	case cmd.IsSet("slots") && (o.Slots < 1 || o.Slots > project.MaxSlots):
 		return usage.Errorf("--slots %d: 1 to %d", o.Slots, project.MaxSlots)
-	case o.ServerURL != "" && !c.Bool("check") && o.Listen != "":
+	case o.ServerURL != "" && !cmd.Bool("check") && o.Listen != "":
 		return usage.Errorf(
 			"--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
 	}

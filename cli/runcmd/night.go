@@ -1,13 +1,14 @@
 package runcmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -54,41 +55,41 @@ Examples:
 }
 
 // projectOptions returns the options that all commands on a nightly loop have.
-func projectOptions(c *cli.Context) workspace.Options {
+func projectOptions(ctx context.Context, cmd *cli.Command) workspace.Options {
 	options := workspace.Options{
-		ServerURL: c.String("server"),
-		PassEnv:   c.StringSlice("pass-env"),
-		Stderr:    c.App.ErrWriter,
-		Terminal:  cmdutil.Terminal{Command: c},
+		ServerURL: cmd.String("server"),
+		PassEnv:   cmd.StringSlice("pass-env"),
+		Stderr:    cmd.ErrWriter,
+		Terminal:  cmdutil.NewTerminal(ctx, cmd),
 	}
 	if options.ServerURL != "" {
-		options.Client = cmdutil.NewClient(c)
+		options.Client = cmdutil.NewClient(cmd)
 	}
 	return options
 }
 
-func playNight(c *cli.Context) error {
+func playNight(ctx context.Context, cmd *cli.Command) error {
 	today := time.Now().Format(time.DateOnly)
-	options := night.Options{Options: projectOptions(c), Check: c.Bool("check")}
-	options.Turn = plan.Turn{Day: today, Again: c.Bool("again"), TakeOver: c.Bool("take-over")}
-	options.Dir = c.Args().First()
-	options.Listen = c.String("listen")
-	if c.IsSet("date") {
-		options.Day = c.String("date")
+	options := night.Options{Options: projectOptions(ctx, cmd), Check: cmd.Bool("check")}
+	options.Turn = plan.Turn{Day: today, Again: cmd.Bool("again"), TakeOver: cmd.Bool("take-over")}
+	options.Dir = cmd.Args().First()
+	options.Listen = cmd.String("listen")
+	if cmd.IsSet("date") {
+		options.Day = cmd.String("date")
 	}
 
 	_, dateErr := time.Parse(time.DateOnly, options.Day)
 	switch {
-	case c.NArg() > 1:
-		return usage.Errorf("night takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
+	case cmd.NArg() > 1:
+		return usage.Errorf("night takes one folder, got %d arguments; quote a path that has spaces", cmd.NArg())
 	case dateErr != nil || options.Day > today:
 		return usage.Errorf("--date %q: write a day up to today, such as %s", options.Day, today)
 	case options.ServerURL != "" && !options.Check && options.Listen != "":
 		return usage.Errorf("--listen is for the server that hone night starts, but --server or HONE_SERVER names another")
 	}
 
-	return night.Play(c.Context, options, func(result *night.Result) error {
-		return cmdutil.Show(c, result, func(w io.Writer) { writeNight(w, result, options.Check) })
+	return night.Play(ctx, options, func(result *night.Result) error {
+		return cmdutil.Show(cmd, result, func(w io.Writer) { writeNight(w, result, options.Check) })
 	})
 }
 
@@ -166,7 +167,7 @@ func ProductionCommands() []*cli.Command {
 			Description: fmt.Sprintf("%s\nRun it in the project's folder. See docs/nightly.md.\n\nExample:\n   hone model %s",
 				description, example),
 			Flags:  cmdutil.WithAuditFlags(projectServerFlag(), worker.PassEnvFlag()),
-			Action: func(c *cli.Context) error { return actOnLoop(c, action) },
+			Action: func(ctx context.Context, cmd *cli.Command) error { return actOnLoop(ctx, cmd, action) },
 		}
 	}
 	return []*cli.Command{
@@ -195,13 +196,13 @@ Example:
 	}
 }
 
-func auditLoop(c *cli.Context, argument string) error {
+func auditLoop(ctx context.Context, cmd *cli.Command, argument string) error {
 	count, err := strconv.Atoi(argument)
 	if err != nil || count < 1 {
 		return usage.Errorf("N is %q: write a number of labels, such as 100", argument)
 	}
-	return night.Audit(c.Context, projectOptions(c), count, func(result *night.Audited) error {
-		return cmdutil.Show(c, result, func(w io.Writer) {
+	return night.Audit(ctx, projectOptions(ctx, cmd), count, func(result *night.Audited) error {
+		return cmdutil.Show(cmd, result, func(w io.Writer) {
 			if result.Asked < count {
 				fmt.Fprintf(w, "Only %s can be audited.\n", humanize.Count(result.Asked, "recent photograph"))
 			}
@@ -211,22 +212,22 @@ func auditLoop(c *cli.Context, argument string) error {
 	})
 }
 
-func actOnLoop(c *cli.Context, action string) error {
+func actOnLoop(ctx context.Context, cmd *cli.Command, action string) error {
 	var names []string
 	if action == api.LoopPromote {
 		names = []string{"DAY"}
 	}
-	if _, err := cmdutil.Arguments(c, names...); err != nil {
+	if _, err := cmdutil.Arguments(cmd, names...); err != nil {
 		return err
 	}
 	if action != api.LoopRelease {
-		if err := cmdutil.RequireFlags(c, "reason"); err != nil {
+		if err := cmdutil.RequireFlags(cmd, "reason"); err != nil {
 			return err
 		}
 	}
 
-	return night.Act(c.Context, projectOptions(c), action, c.Args().First(), cmdutil.AuditInfo(c),
+	return night.Act(ctx, projectOptions(ctx, cmd), action, cmd.Args().First(), cmdutil.AuditInfo(cmd),
 		func(summary *api.LoopSummary) error {
-			return cmdutil.Show(c, summary, func(w io.Writer) { cmdutil.WriteLoop(w, summary) })
+			return cmdutil.Show(cmd, summary, func(w io.Writer) { cmdutil.WriteLoop(w, summary) })
 		})
 }

@@ -1,6 +1,7 @@
 package servercmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -8,7 +9,7 @@ import (
 	"time"
 
 	"github.com/google/renameio/v2"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/accesscmd"
@@ -31,7 +32,7 @@ func ClusterCommand() *cli.Command {
 		Usage: "manage the Raft cluster: membership, leadership and snapshots",
 		Description: `A cluster of three nodes keeps every acknowledged write if one node is lost; a cluster of five
 tolerates two. Start each node with hone serve --node NAME, and add --join on all but the first.`,
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name:        "status",
 				Usage:       "list the nodes with their role, health and log index",
@@ -48,9 +49,9 @@ cluster of two voters tolerates no failure.
 
 Example:
    hone cluster add n3`,
-				Action: cmdutil.OneArg("NODE", func(c *cli.Context, node string) error {
-					cluster, err := cmdutil.NewClient(c).Promote(c.Context, node)
-					return cmdutil.ShowResult(c, cluster, err, writeCluster)
+				Action: cmdutil.OneArg("NODE", func(ctx context.Context, cmd *cli.Command, node string) error {
+					cluster, err := cmdutil.NewClient(cmd).Promote(ctx, node)
+					return cmdutil.ShowResult(cmd, cluster, err, writeCluster)
 				}),
 			},
 			{
@@ -62,11 +63,11 @@ nodes would have no quorum.
 
 Example:
    hone cluster remove n3`,
-				Action: cmdutil.OneArg("NODE", func(c *cli.Context, node string) error {
-					retrying := cmdutil.NewClient(c)
+				Action: cmdutil.OneArg("NODE", func(ctx context.Context, cmd *cli.Command, node string) error {
+					retrying := cmdutil.NewClient(cmd)
 					retrying.Patience = 15 * time.Second // a leader transfers leadership first
-					cluster, err := retrying.RemoveMember(c.Context, node)
-					return cmdutil.ShowResult(c, cluster, err, writeCluster)
+					cluster, err := retrying.RemoveMember(ctx, node)
+					return cmdutil.ShowResult(cmd, cluster, err, writeCluster)
 				}),
 			},
 			{
@@ -77,16 +78,16 @@ Example:
 
 Example:
    hone cluster transfer n2`,
-				Action: func(c *cli.Context) error {
-					if c.NArg() > 1 {
-						_, err := cmdutil.Arguments(c, "NODE") // only for its error, which names the extra argument
+				Action: func(ctx context.Context, cmd *cli.Command) error {
+					if cmd.NArg() > 1 {
+						_, err := cmdutil.Arguments(cmd, "NODE") // only for its error, which names the extra argument
 						return err
 					}
-					if _, err := cmdutil.NewClient(c).Transfer(c.Context, c.Args().First()); err != nil {
+					if _, err := cmdutil.NewClient(cmd).Transfer(ctx, cmd.Args().First()); err != nil {
 						return err
 					}
-					cluster, err := cmdutil.NewClient(c).Cluster(c.Context)
-					return cmdutil.ShowResult(c, cluster, err, writeCluster)
+					cluster, err := cmdutil.NewClient(cmd).Cluster(ctx)
+					return cmdutil.ShowResult(cmd, cluster, err, writeCluster)
 				},
 			},
 			clusterVerifyCommand(),
@@ -117,9 +118,9 @@ stop the node that differs and report a bug.
 
 Example:
    hone cluster verify`,
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			v, err := cmdutil.NewClient(c).Verify(c.Context)
-			if err := cmdutil.ShowResult(c, v, err, writeVerification); err != nil {
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			v, err := cmdutil.NewClient(cmd).Verify(ctx)
+			if err := cmdutil.ShowResult(cmd, v, err, writeVerification); err != nil {
 				return err
 			}
 			if !v.Equal {
@@ -165,25 +166,25 @@ Examples:
 }
 
 // saveSnapshot writes the state of the running cluster, or of a stopped node, to the file --to.
-func saveSnapshot(c *cli.Context) error {
-	if err := cmdutil.RequireFlags(c, "to"); err != nil {
+func saveSnapshot(ctx context.Context, cmd *cli.Command) error {
+	if err := cmdutil.RequireFlags(cmd, "to"); err != nil {
 		return err
 	}
 
 	// The file appears atomically, and only after it has been validated.
-	file, err := renameio.NewPendingFile(c.String("to"), renameio.WithPermissions(0o600))
+	file, err := renameio.NewPendingFile(cmd.String("to"), renameio.WithPermissions(0o600))
 	if err != nil {
 		return err
 	}
 	defer file.Cleanup()
 
-	message := "wrote " + c.String("to")
-	if dir := c.String("data"); dir != "" {
+	message := "wrote " + cmd.String("to")
+	if dir := cmd.String("data"); dir != "" {
 		var term, index uint64
 		term, index, err = saveStoppedNode(dir, file)
 		message += fmt.Sprintf(", of a log that ends with term %d, index %d", term, index)
 	} else {
-		err = downloadSnapshot(c, file)
+		err = downloadSnapshot(ctx, cmd, file)
 	}
 	if err != nil {
 		return fmt.Errorf("snapshot: %w", err)
@@ -199,11 +200,11 @@ func saveSnapshot(c *cli.Context) error {
 	if err := file.CloseAtomicallyReplace(); err != nil {
 		return err
 	}
-	return showSnapshot(c, info, message)
+	return showSnapshot(cmd, info, message)
 }
 
-func downloadSnapshot(c *cli.Context, w io.Writer) error {
-	snapshot, err := cmdutil.NewClient(c).Snapshot(c.Context)
+func downloadSnapshot(ctx context.Context, cmd *cli.Command, w io.Writer) error {
+	snapshot, err := cmdutil.NewClient(cmd).Snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -257,10 +258,10 @@ Examples:
 }
 
 // restoreCluster creates a node's data directory from a snapshot file or, with --latest, from a snapshot in the lake.
-func restoreCluster(c *cli.Context) error {
+func restoreCluster(ctx context.Context, cmd *cli.Command) error {
 	var file *os.File // nil with --latest
-	if !c.Bool("latest") {
-		args, err := cmdutil.Arguments(c, "FILE")
+	if !cmd.Bool("latest") {
+		args, err := cmdutil.Arguments(cmd, "FILE")
 		if err != nil {
 			return err
 		}
@@ -269,23 +270,23 @@ func restoreCluster(c *cli.Context) error {
 			return err
 		}
 		defer file.Close()
-	} else if c.NArg() > 0 {
+	} else if cmd.NArg() > 0 {
 		return usage.Errorf("pass either a FILE or --latest, not both")
 	}
 
-	dir := c.String("data")
-	node := c.String("node")
+	dir := cmd.String("data")
+	node := cmd.String("node")
 	unlock, err := server.LockDir(dir)
 	if err != nil {
 		return err
 	}
 	defer unlock()
 
-	if err := server.RequireLake(c.String("lake")); err != nil {
+	if err := server.RequireLake(cmd.String("lake")); err != nil {
 		return err
 	}
 	const cacheLimit = 0 // the default for local copies of a bucket's objects
-	store, err := server.OpenLake(c.String("lake"), dir, cacheLimit)
+	store, err := server.OpenLake(cmd.String("lake"), dir, cacheLimit)
 	if err != nil {
 		return err
 	}
@@ -293,8 +294,8 @@ func restoreCluster(c *cli.Context) error {
 
 	var restored replica.Restored
 	restore := func(snapshot io.Reader) (_ api.Snapshot, err error) {
-		restored, err = replica.RestoreSnapshot(c.Context, server.RaftDir(dir), node, snapshot, store)
-		listTokens(c.App.ErrWriter, restored.Tokens)
+		restored, err = replica.RestoreSnapshot(ctx, server.RaftDir(dir), node, snapshot, store)
+		listTokens(cmd.ErrWriter, restored.Tokens)
 		return restored.Snapshot, err
 	}
 
@@ -302,14 +303,14 @@ func restoreCluster(c *cli.Context) error {
 	if file != nil {
 		info, err = restore(file)
 	} else {
-		info, err = restoreLatest(c.Context, store, c.App.ErrWriter, restore)
+		info, err = restoreLatest(ctx, store, cmd.ErrWriter, restore)
 	}
 	if err != nil {
 		return err
 	}
-	cmdutil.Notef(c, "Changes after %s are lost.", info.At.Format(time.RFC3339))
-	reportMissedDeletions(c.Context, c.App.ErrWriter, store, restored.State)
-	return showSnapshot(c, info, "created node "+node+" in "+dir)
+	cmdutil.Notef(cmd, "Changes after %s are lost.", info.At.Format(time.RFC3339))
+	reportMissedDeletions(ctx, cmd.ErrWriter, store, restored.State)
+	return showSnapshot(cmd, info, "created node "+node+" in "+dir)
 }
 
 // warnOfTokens lists the tokens of a restored snapshot, which cannot know of later revocations.
@@ -324,8 +325,8 @@ func listTokens(w io.Writer, tokens []state.Token) {
 		"Start the node with --ca and the old cluster's ca.key. With --secure alone, run hone token recover; with neither, it requires no tokens.")
 }
 
-func showSnapshot(c *cli.Context, info api.Snapshot, message string) error {
-	return cmdutil.Show(c, info, func(w io.Writer) {
+func showSnapshot(cmd *cli.Command, info api.Snapshot, message string) error {
+	return cmdutil.Show(cmd, info, func(w io.Writer) {
 		fmt.Fprintf(w, "%s: cluster %s, %s, up to change number %d\n",
 			message, info.Cluster, info.At.Format(time.RFC3339), info.Sequence)
 	})

@@ -1,11 +1,12 @@
 package servercmd
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -31,15 +32,15 @@ Examples:
 			flags.String("create",
 				"write a new CA, with its private key, to `FILE` and print its certificate; needs no server"),
 		},
-		Action: cmdutil.NoArgs(func(c *cli.Context) (err error) {
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) (err error) {
 			var certificate []byte
-			if path := c.String("create"); path != "" {
+			if path := cmd.String("create"); path != "" {
 				certificate, err = createCA(path)
 			} else {
-				certificate, err = cmdutil.NewClient(c).CA(c.Context)
+				certificate, err = cmdutil.NewClient(cmd).CA(ctx)
 			}
 			if err == nil {
-				_, err = c.App.Writer.Write(certificate)
+				_, err = cmd.Writer.Write(certificate)
 			}
 			return err
 		}),

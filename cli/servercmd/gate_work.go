@@ -2,11 +2,12 @@ package servercmd
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"runtime"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -38,7 +39,7 @@ Examples:
 			&cli.StringFlag{
 				Name:    "lake",
 				Usage:   "the cluster's lake: `DIR` or s3://BUCKET/PREFIX (required)",
-				EnvVars: []string{"HONE_LAKE"},
+				Sources: cli.EnvVars("HONE_LAKE"),
 			},
 			flags.OptionalString("name",
 				"the machine's `NAME`: stable across restarts, unique among gate machines and workers",
@@ -60,44 +61,44 @@ Examples:
 }
 
 // runGateMachine checks the flags, and judges samples until the command is interrupted.
-func runGateMachine(c *cli.Context) error {
-	if c.String("lake") == "" {
+func runGateMachine(ctx context.Context, cmd *cli.Command) error {
+	if cmd.String("lake") == "" {
 		return usage.Errorf(
 			"--lake is required: pass the servers' --lake, by default the directory lake in their --data")
 	}
 
 	slots := runtime.GOMAXPROCS(0)
-	if c.IsSet("slots") {
-		slots = c.Int("slots")
+	if cmd.IsSet("slots") {
+		slots = cmd.Int("slots")
 	}
-	if slots < 1 || c.Duration("start-timeout") <= 0 ||
-		c.Duration("gate-timeout") <= 0 || c.Duration("grace") <= 0 {
+	if slots < 1 || cmd.Duration("start-timeout") <= 0 ||
+		cmd.Duration("gate-timeout") <= 0 || cmd.Duration("grace") <= 0 {
 		return usage.Errorf("--slots, --start-timeout, --gate-timeout and --grace must be more than 0")
 	}
 
-	client := flags.Client(c)
+	client := flags.Client(cmd)
 	if err := client.Err(); err != nil {
 		return err
 	}
 
 	host, _ := os.Hostname() // only a default
-	name := cmp.Or(c.String("name"), host+"-gates")
-	return server.RunGateMachine(c.Context, server.GateMachineOptions{
+	name := cmp.Or(cmd.String("name"), host+"-gates")
+	return server.RunGateMachine(ctx, server.GateMachineOptions{
 		Client: client,
 		Name:   name,
-		Dir:    cmp.Or(c.String("data"), "hone-gates-"+name),
-		Lake:   c.String("lake"),
-		Gates:  c.StringSlice("gate-cmd"),
+		Dir:    cmp.Or(cmd.String("data"), "hone-gates-"+name),
+		Lake:   cmd.String("lake"),
+		Gates:  cmd.StringSlice("gate-cmd"),
 		Programs: program.Options{
 			Processes:    slots,
-			StartTimeout: c.Duration("start-timeout"),
-			UnitTimeout:  c.Duration("gate-timeout"),
-			Credentials:  worker.ProgramCredentials(client, c.StringSlice("pass-env")),
+			StartTimeout: cmd.Duration("start-timeout"),
+			UnitTimeout:  cmd.Duration("gate-timeout"),
+			Credentials:  worker.ProgramCredentials(client, cmd.StringSlice("pass-env")),
 		},
-		Grace:  c.Duration("grace"),
-		Logger: worker.Logger(c),
+		Grace:  cmd.Duration("grace"),
+		Logger: worker.Logger(cmd),
 		Connected: func(server string) {
-			cmdutil.Notef(c, "gate machine %s judges samples for %s", name, server)
+			cmdutil.Notef(cmd, "gate machine %s judges samples for %s", name, server)
 		},
 	})
 }

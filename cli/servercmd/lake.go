@@ -1,11 +1,12 @@
 package servercmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -18,7 +19,7 @@ func LakeCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "lake",
 		Usage: "manage the object store",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name:  "gc",
 			Usage: "garbage-collect unreferenced objects",
 			Flags: []cli.Flag{
@@ -34,11 +35,11 @@ collects every day by itself.
 Examples:
    hone lake gc --dry-run
    hone lake gc`,
-			Action: cmdutil.NoArgs(func(c *cli.Context) error {
-				client, progress := cmdutil.OperationClient(c)
-				defer progress.Close()
-				out, err := client.CollectLake(c.Context, api.Collect{DryRun: c.Bool("dry-run")})
-				return cmdutil.ShowResult(c, out, err, writeCollected)
+			Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+				client, progress := cmdutil.OperationClient(cmd)
+				defer progress.Close(ctx)
+				out, err := client.CollectLake(ctx, api.Collect{DryRun: cmd.Bool("dry-run")})
+				return cmdutil.ShowResult(cmd, out, err, writeCollected)
 			}),
 		}, deletecmd.ListCommand()},
 	}

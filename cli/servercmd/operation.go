@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -17,7 +17,7 @@ func OperationCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "operation",
 		Usage: "list long-running operations",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name:  "list",
 			Usage: "list running and recently finished operations, such as imports, deletions and garbage collection",
 			Description: `Operations continue on the server if the command is interrupted or loses its connection. Run the

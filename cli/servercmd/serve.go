@@ -1,12 +1,13 @@
 package servercmd
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -72,7 +73,7 @@ Examples:
 			flags.OptionalString("audit-log", "on a secure server, append the audit log to `FILE`, as JSON lines",
 				"audit.jsonl in --data"),
 			flags.Bool("no-direct-uploads", "make workers upload through the leader, even if they can reach the lake"),
-			&cli.Float64Flag{
+			&cli.FloatFlag{
 				Name:  "staging-limit",
 				Value: leader.DefaultStagingLimit >> 30,
 				Usage: "lease no units of a campaign while its staged and leased samples have `GIB` (backpressure)",
@@ -98,7 +99,7 @@ Examples:
 				Name:    "listen",
 				Value:   "127.0.0.1:7070",
 				Usage:   "serve HTTP on `HOST:PORT`",
-				EnvVars: []string{"HONE_LISTEN"},
+				Sources: cli.EnvVars("HONE_LISTEN"),
 			},
 			flags.OptionalString("flight",
 				"also serve Arrow Flight SQL, for JDBC and ADBC drivers, on `HOST:PORT`", "disabled"),
@@ -120,95 +121,95 @@ Examples:
 }
 
 // serve checks the flags, and runs a server until the command is interrupted.
-func serve(c *cli.Context) error {
-	if c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0 || c.Int("gate-slots") < 1 {
+func serve(ctx context.Context, cmd *cli.Command) error {
+	if cmd.Duration("start-timeout") <= 0 || cmd.Duration("gate-timeout") <= 0 || cmd.Int("gate-slots") < 1 {
 		return usage.Errorf("--gate-slots, --start-timeout and --gate-timeout must be more than 0")
 	}
 
-	peers, err := peerOptions(c)
+	peers, err := peerOptions(cmd)
 	if err != nil {
 		return err
 	}
-	if len(peers.Join) > 0 && c.String("lake") == "" {
+	if len(peers.Join) > 0 && cmd.String("lake") == "" {
 		return usage.Errorf(
 			"--join needs --lake: the nodes of a cluster share one, by the same directory or bucket on all of them")
 	}
 
-	secure, err := tlsOptions(c)
+	secure, err := tlsOptions(cmd)
 	if err != nil {
 		return err
 	}
-	if c.Int64("lake-cache") < 1 {
+	if cmd.Int64("lake-cache") < 1 {
 		return usage.Errorf("--lake-cache must be at least 1")
 	}
 
-	staging := c.Float64("staging-limit")
+	staging := cmd.Float("staging-limit")
 	if !(staging >= 0.001 && staging <= 1<<30) { // the negation also rejects NaN
 		return usage.Errorf("--staging-limit is in GiB, from 0.001 to %d", 1<<30)
 	}
-	maintenance, err := maintenanceOptions(c)
+	maintenance, err := maintenanceOptions(cmd)
 	if err != nil {
 		return err
 	}
 
-	memory := int64(c.Float64("memory") * (1 << 30))
-	if c.IsSet("memory") && memory < server.MinMemory {
-		return usage.Errorf("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
+	memory := int64(cmd.Float("memory") * (1 << 30))
+	if cmd.IsSet("memory") && memory < server.MinMemory {
+		return usage.Errorf("--memory must be at least 1 GiB, not %v", cmd.Float("memory"))
 	}
 
 	withdraw := func() {}
 	defer func() { withdraw() }()
 
-	return server.Run(c.Context, server.Options{
-		Dir:             c.String("data"),
-		AuditLog:        c.String("audit-log"),
-		Lake:            c.String("lake"),
+	return server.Run(ctx, server.Options{
+		Dir:             cmd.String("data"),
+		AuditLog:        cmd.String("audit-log"),
+		Lake:            cmd.String("lake"),
 		StagingLimit:    int64(staging * (1 << 30)),
-		NoDirectUploads: c.Bool("no-direct-uploads"),
-		LakeCache:       c.Int64("lake-cache") << 30,
-		CompactPacks:    c.Bool("compact-packs"),
+		NoDirectUploads: cmd.Bool("no-direct-uploads"),
+		LakeCache:       cmd.Int64("lake-cache") << 30,
+		CompactPacks:    cmd.Bool("compact-packs"),
 		Peers:           peers,
-		Listen:          c.String("listen"),
-		Flight:          c.String("flight"),
-		InsecureListen:  c.Bool("insecure-listen"),
-		Hosts:           c.StringSlice("host"),
+		Listen:          cmd.String("listen"),
+		Flight:          cmd.String("flight"),
+		InsecureListen:  cmd.Bool("insecure-listen"),
+		Hosts:           cmd.StringSlice("host"),
 		Memory:          memory,
 		Maintenance:     maintenance,
-		Logger:          worker.Logger(c),
-		Gates:           c.StringSlice("gate-cmd"),
+		Logger:          worker.Logger(cmd),
+		Gates:           cmd.StringSlice("gate-cmd"),
 		Programs: program.Options{
-			Processes:    c.Int("gate-slots"),
-			StartTimeout: c.Duration("start-timeout"),
-			UnitTimeout:  c.Duration("gate-timeout"),
+			Processes:    cmd.Int("gate-slots"),
+			StartTimeout: cmd.Duration("start-timeout"),
+			UnitTimeout:  cmd.Duration("gate-timeout"),
 		},
 		TLS:     secure,
-		PassEnv: c.StringSlice("pass-env"),
+		PassEnv: cmd.StringSlice("pass-env"),
 		Ready: func(url string) {
-			withdraw = embedded.AnnounceServed(c.String("data"), url)
-			cmdutil.Notef(c, "hone serves %s, data in %s", url, c.String("data"))
+			withdraw = embedded.AnnounceServed(cmd.String("data"), url)
+			cmdutil.Notef(cmd, "hone serves %s, data in %s", url, cmd.String("data"))
 			if strings.HasPrefix(url, "https:") {
-				cmdutil.Notef(c, "web UI: %s/ (hone open signs you in)", url)
+				cmdutil.Notef(cmd, "web UI: %s/ (hone open signs you in)", url)
 			} else {
-				cmdutil.Notef(c, "web UI: %s/", url)
+				cmdutil.Notef(cmd, "web UI: %s/", url)
 			}
-			path := server.OperatorTokenPath(c.String("data"))
+			path := server.OperatorTokenPath(cmd.String("data"))
 			if _, err := os.Stat(path); err == nil {
-				cmdutil.Notef(c, "the operator's token is in %s", path)
+				cmdutil.Notef(cmd, "the operator's token is in %s", path)
 			}
 		},
 	})
 }
 
 // maintenanceOptions reads the flags for periodic snapshots and garbage collection.
-func maintenanceOptions(c *cli.Context) (coordinator.Maintenance, error) {
+func maintenanceOptions(cmd *cli.Command) (coordinator.Maintenance, error) {
 	m := coordinator.Maintenance{
-		SnapshotEvery: c.Duration("snapshot-every"),
-		SnapshotsKept: c.Int("snapshot-keep"),
-		CollectEvery:  c.Duration("gc-every"),
+		SnapshotEvery: cmd.Duration("snapshot-every"),
+		SnapshotsKept: cmd.Int("snapshot-keep"),
+		CollectEvery:  cmd.Duration("gc-every"),
 	}
 
 	for _, flag := range []string{"snapshot-every", "gc-every"} {
-		if every := c.Duration(flag); every != 0 && every < time.Second {
+		if every := cmd.Duration(flag); every != 0 && every < time.Second {
 			return m, usage.Errorf("--%s must be at least 1s, or 0 for never, not %v", flag, every)
 		}
 	}
@@ -238,30 +239,30 @@ func tlsFlags() []cli.Flag {
 }
 
 // tlsOptions reads the TLS flags, and the token of a joining node.
-func tlsOptions(c *cli.Context) (o server.TLSOptions, err error) {
+func tlsOptions(cmd *cli.Command) (o server.TLSOptions, err error) {
 	o = server.TLSOptions{
-		Secure:      c.Bool("secure"),
-		CA:          c.String("ca"),
-		Certificate: c.String("tls-cert"),
-		Key:         c.String("tls-key"),
-		AllowHTTP:   c.Bool("allow-http"),
-		Migrating:   c.Bool("log-only"),
+		Secure:      cmd.Bool("secure"),
+		CA:          cmd.String("ca"),
+		Certificate: cmd.String("tls-cert"),
+		Key:         cmd.String("tls-key"),
+		AllowHTTP:   cmd.Bool("allow-http"),
+		Migrating:   cmd.Bool("log-only"),
 	}
 	if (o.Certificate == "") != (o.Key == "") {
 		return o, usage.Errorf("--tls-cert and --tls-key go together")
 	}
 
-	if c.IsSet("sso") {
-		o.SSO, err = sso.Load(c.String("sso"))
+	if cmd.IsSet("sso") {
+		o.SSO, err = sso.Load(cmd.String("sso"))
 		if err != nil {
-			return o, usage.Errorf("--sso %s: %v", c.String("sso"), err)
+			return o, usage.Errorf("--sso %s: %v", cmd.String("sso"), err)
 		}
 	}
 
 	// A joining node needs the token only to obtain the CA. At a restart the node has the CA, and the token may be
 	// gone.
-	_, statErr := os.Stat(ca.Path(c.String("data")))
-	if statErr != nil && o.CA == "" && c.IsSet("join") {
+	_, statErr := os.Stat(ca.Path(cmd.String("data")))
+	if statErr != nil && o.CA == "" && cmd.IsSet("join") {
 		o.JoinToken, err = api.EnvToken()
 	}
 	return o, err
@@ -285,15 +286,15 @@ func peerFlags() []cli.Flag {
 }
 
 // peerOptions reads the flags for cluster membership and traffic between nodes.
-func peerOptions(c *cli.Context) (server.PeerOptions, error) {
+func peerOptions(cmd *cli.Command) (server.PeerOptions, error) {
 	o := server.PeerOptions{
-		Node:      c.String("node"),
-		Join:      c.StringSlice("join"),
-		Listen:    c.String("peer-listen"),
-		Advertise: c.String("advertise"),
-		DeadAfter: c.Duration("dead-after"),
+		Node:      cmd.String("node"),
+		Join:      cmd.StringSlice("join"),
+		Listen:    cmd.String("peer-listen"),
+		Advertise: cmd.String("advertise"),
+		DeadAfter: cmd.Duration("dead-after"),
 	}
-	o.Clustered = c.IsSet("node") || len(o.Join) > 0 || o.Listen != ""
+	o.Clustered = cmd.IsSet("node") || len(o.Join) > 0 || o.Listen != ""
 	if !sample.ValidName(o.Node) {
 		return o, usage.Errorf("--node: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'",
 			o.Node)
@@ -303,9 +304,9 @@ func peerOptions(c *cli.Context) (server.PeerOptions, error) {
 		return o, usage.Errorf("--dead-after must be 0 or more, not %v", o.DeadAfter)
 	}
 
-	caFile := c.String("peer-ca")
-	certificate := c.String("peer-cert")
-	key := c.String("peer-key")
+	caFile := cmd.String("peer-ca")
+	certificate := cmd.String("peer-cert")
+	key := cmd.String("peer-key")
 	if caFile != "" || certificate != "" || key != "" {
 		if caFile == "" || certificate == "" || key == "" {
 			return o, usage.Errorf(

@@ -6,7 +6,7 @@ import (
 	"math"
 	"path/filepath"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -21,7 +21,9 @@ import (
 // spaceWithAssets parses the document of a space for a local trial of a generator. A space may draw assets: files on
 // the server, such as meshes, that an SQL query selects. If it does, spaceWithAssets runs the queries without storing
 // anything on the server, and returns a source that downloads assets into dir.
-func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loop.Space, program.AssetSource, error) {
+func spaceWithAssets(
+	ctx context.Context, cmd *cli.Command, path string, text []byte, dir string,
+) (*loop.Space, program.AssetSource, error) {
 	space, err := spec.ParseSpace(text)
 	if err != nil {
 		return nil, nil, specfile.WithPath(path, err)
@@ -30,14 +32,14 @@ func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loo
 		return &space, nil, nil
 	}
 
-	client := cmdutil.NewClient(c)
-	status, err := client.Status(c.Context)
+	client := cmdutil.NewClient(cmd)
+	status, err := client.Status(ctx)
 	if err != nil {
 		return nil, nil, invalid.Errorf(path, "the space draws assets, which are on a server: %s", err)
 	}
 
 	frozen, err := spec.FreezeAssets(text, func(query string) ([]byte, error) {
-		rows, err := client.SQLRows(c.Context, query, status.Sequence, api.NDJSON)
+		rows, err := client.SQLRows(ctx, query, status.Sequence, api.NDJSON)
 		if err != nil {
 			return nil, err
 		}

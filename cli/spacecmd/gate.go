@@ -1,10 +1,11 @@
 package spacecmd
 
 import (
+	"context"
 	"fmt"
 	"os"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/flags"
 	"hone/examples/shapes"
@@ -19,9 +20,9 @@ import (
 // GateCommand returns `hone gate`, with work as its last subcommand.
 func GateCommand(work *cli.Command) *cli.Command {
 	return &cli.Command{
-		Name:        "gate",
-		Usage:       "list, test and run gates (quality checks on samples)",
-		Subcommands: []*cli.Command{gateListCommand(), gateTestCommand(), gateCheckCommand(), work},
+		Name:     "gate",
+		Usage:    "list, test and run gates (quality checks on samples)",
+		Commands: []*cli.Command{gateListCommand(), gateTestCommand(), gateCheckCommand(), work},
 	}
 }
 
@@ -42,28 +43,28 @@ Examples:
    hone gate check --space space.yaml --generator-cmd "python3 generator.py" "python3 gate.py"`,
 		Flags: append(checkFlags(),
 			flags.String("generator-cmd", "use samples from the generator `\"CMD ...\"`")),
-		Action: func(c *cli.Context) error {
-			useShapes := !c.IsSet("generator-cmd") // the built-in generator needs its own space
-			space, options, err := checkOptions(c, useShapes)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			useShapes := !cmd.IsSet("generator-cmd") // the built-in generator needs its own space
+			space, options, err := checkOptions(ctx, cmd, useShapes)
 			if err != nil {
 				return err
 			}
 			defer os.RemoveAll(options.Dir)
 
-			options.Command, err = commandLine(c)
+			options.Command, err = commandLine(cmd)
 			if err != nil {
 				return err
 			}
-			samples, err := testSamples(c, options, space)
+			samples, err := testSamples(ctx, cmd, options, space)
 			if err != nil {
 				return err
 			}
 
-			findings, err := program.CheckGate(c.Context, options, samples)
+			findings, err := program.CheckGate(ctx, options, samples)
 			if err != nil {
 				return err
 			}
-			return showFindings(c, findings)
+			return showFindings(cmd, findings)
 		},
 	}
 }
@@ -73,11 +74,13 @@ func builtInGates() string {
 }
 
 // testSamples generates samples for checking a gate.
-func testSamples(c *cli.Context, options program.Options, space *loop.Space) (samples []program.TestSample, err error) {
+func testSamples(
+	ctx context.Context, cmd *cli.Command, options program.Options, space *loop.Space,
+) (samples []program.TestSample, err error) {
 	var generator program.Maker = builtInAdapter{shapes.Generator{}}
-	if c.IsSet("generator-cmd") {
-		options.Command = c.String("generator-cmd")
-		opened, err := program.OpenGenerator(c.Context, options)
+	if cmd.IsSet("generator-cmd") {
+		options.Command = cmd.String("generator-cmd")
+		opened, err := program.OpenGenerator(ctx, options)
 		if err != nil {
 			return nil, err
 		}
@@ -85,8 +88,8 @@ func testSamples(c *cli.Context, options program.Options, space *loop.Space) (sa
 		generator = opened
 	}
 
-	samples, err = program.Specimens(c.Context, generator, space)
-	if err != nil && c.IsSet("space") && !c.IsSet("generator-cmd") {
+	samples, err = program.Specimens(ctx, generator, space)
+	if err != nil && cmd.IsSet("space") && !cmd.IsSet("generator-cmd") {
 		err = fmt.Errorf("%w; --generator-cmd CMD names a generator for this space", err)
 	}
 	return samples, err

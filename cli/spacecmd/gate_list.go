@@ -2,11 +2,12 @@ package spacecmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -28,15 +29,15 @@ Examples:
    hone gate list
    hone gate list --machines --output json`,
 		Flags: []cli.Flag{flags.Bool("machines", "show only the gate machines and the slots that are wanted")},
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			list, err := cmdutil.NewClient(c).GateList(c.Context)
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			list, err := cmdutil.NewClient(cmd).GateList(ctx)
 			if err != nil {
 				return err
 			}
-			if c.Bool("machines") {
-				return cmdutil.Show(c, list.Pool, func(w io.Writer) { writeGatePool(w, &list.Pool) })
+			if cmd.Bool("machines") {
+				return cmdutil.Show(cmd, list.Pool, func(w io.Writer) { writeGatePool(w, &list.Pool) })
 			}
-			return cmdutil.Show(c, cmdutil.OrEmpty(list.Gates), func(w io.Writer) { writeGates(w, &list) })
+			return cmdutil.Show(cmd, cmdutil.OrEmpty(list.Gates), func(w io.Writer) { writeGates(w, &list) })
 		}),
 	}
 }

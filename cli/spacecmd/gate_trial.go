@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -66,18 +66,18 @@ Examples:
 }
 
 // testGates opens the samples and the gates, runs every gate on every sample, and prints the report.
-func testGates(c *cli.Context) (err error) {
-	names, setups, rules, err := trialFlags(c)
+func testGates(ctx context.Context, cmd *cli.Command) (err error) {
+	names, setups, rules, err := trialFlags(cmd)
 	if err != nil {
 		return err
 	}
 
 	options := program.Options{
 		Name:         "test",
-		Logger:       worker.Logger(c),
-		Credentials:  worker.Credentials(c),
-		StartTimeout: c.Duration("start-timeout"),
-		UnitTimeout:  c.Duration("gate-timeout"),
+		Logger:       worker.Logger(cmd),
+		Credentials:  worker.Credentials(cmd),
+		StartTimeout: cmd.Duration("start-timeout"),
+		UnitTimeout:  cmd.Duration("gate-timeout"),
 	}
 	options.Dir, err = os.MkdirTemp("", "hone-gate-test-")
 	if err != nil {
@@ -85,35 +85,35 @@ func testGates(c *cli.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(options.Dir)) }()
 
-	source, err := openTrialSource(c, options)
+	source, err := openTrialSource(ctx, cmd, options)
 	if err != nil {
 		return err
 	}
 	defer source.close()
 
 	// Start the gate programs, and load the selected gates through a stage, as a server does for a campaign.
-	gates, stop, err := server.OpenGates(c.Context, c.StringSlice("gate-cmd"), options)
+	gates, stop, err := server.OpenGates(ctx, cmd.StringSlice("gate-cmd"), options)
 	if err != nil {
 		return err
 	}
 	defer cleanup.Join(&err, stop)
 
-	stage := gate.New(gate.Options{Gates: gates, References: gate.ServerReferences{Client: cmdutil.NewClient(c)}})
+	stage := gate.New(gate.Options{Gates: gates, References: gate.ServerReferences{Client: cmdutil.NewClient(cmd)}})
 	defer stage.Close()
 
-	loaded, err := loadGates(c, stage, source, names, setups)
+	loaded, err := loadGates(ctx, cmd, stage, source, names, setups)
 	if err != nil {
 		return err
 	}
 
-	bar := cmdutil.NewLazyProgressBar(c.App.ErrWriter, "samples judged", source.expected)
-	trial, err := gatetrial.Run(c.Context, loaded.Gates, source.examples, runtime.GOMAXPROCS(0), bar.Set)
+	bar := cmdutil.NewLazyProgressBar(cmd.ErrWriter, "samples judged", source.expected)
+	trial, err := gatetrial.Run(ctx, loaded.Gates, source.examples, runtime.GOMAXPROCS(0), bar.Set)
 	bar.Close()
 	if err != nil {
 		return err
 	}
 
-	if path := c.String("scores"); path != "" {
+	if path := cmd.String("scores"); path != "" {
 		if err := writeScores(path, trial); err != nil {
 			return err
 		}
@@ -127,7 +127,7 @@ func testGates(c *cli.Context) (err error) {
 	if report.Samples == 0 {
 		return errors.New("there are no samples to judge")
 	}
-	if err := cmdutil.Show(c, report, report.Write); err != nil {
+	if err := cmdutil.Show(cmd, report, report.Write); err != nil {
 		return err
 	}
 
@@ -141,25 +141,25 @@ func testGates(c *cli.Context) (err error) {
 
 // trialFlags parses the flags that need no I/O. It returns the names of the gates to run, their parameters (setups),
 // and the rules of --threshold and --minimum.
-func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules []gatetrial.Rule, err error) {
-	names, setups, err = spec.ParseGates(c.String("gates"))
+func trialFlags(cmd *cli.Command) (names []string, setups loop.GateSetups, rules []gatetrial.Rule, err error) {
+	names, setups, err = spec.ParseGates(cmd.String("gates"))
 	if err != nil {
 		return nil, nil, nil, usage.Errorf("--%v", err) // the error starts with its field, gates
 	}
 
 	// Without --gates, all gate programs run.
-	for _, value := range c.StringSlice("gate-cmd") {
+	for _, value := range cmd.StringSlice("gate-cmd") {
 		name, _, err := usage.NamedCommand("gate-cmd", value)
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		if !c.IsSet("gates") {
+		if !cmd.IsSet("gates") {
 			names = append(names, name)
 		}
 	}
 
 	for _, flag := range []string{"threshold", "minimum"} {
-		for _, text := range c.StringSlice(flag) {
+		for _, text := range cmd.StringSlice(flag) {
 			rule, err := gatetrial.ParseRule(text, flag == "minimum")
 			if err != nil {
 				return nil, nil, nil, usage.Errorf("--%s: %v", flag, err)
@@ -170,8 +170,8 @@ func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules [
 
 	switch {
 	case len(names) == 0:
-		err = cmdutil.Misusef(c, "needs --gates or --gate-cmd")
-	case c.Int64("limit") < 0 || c.Duration("start-timeout") <= 0 || c.Duration("gate-timeout") <= 0:
+		err = cmdutil.Misusef(cmd, "needs --gates or --gate-cmd")
+	case cmd.Int64("limit") < 0 || cmd.Duration("start-timeout") <= 0 || cmd.Duration("gate-timeout") <= 0:
 		err = usage.Errorf("--limit must not be negative, and --start-timeout and --gate-timeout must be more than 0s")
 	}
 	return names, setups, rules, err
@@ -179,7 +179,8 @@ func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules [
 
 // loadGates validates the parameters as the server does, and loads the references.
 func loadGates(
-	c *cli.Context, stage *gate.Stage, source *trialSource, names []string, setups loop.GateSetups,
+	ctx context.Context, cmd *cli.Command,
+	stage *gate.Stage, source *trialSource, names []string, setups loop.GateSetups,
 ) (loaded *gate.Loaded, err error) {
 	if err = stage.CheckGates(names); err != nil {
 		fieldErr, _ := invalid.As(err)
@@ -189,25 +190,25 @@ func loadGates(
 
 	// A reference is a dataset that a gate compares samples with. Pin resolves each to an exact version.
 	findReference := func(name string, version int) (loop.Reference, error) {
-		reference, err := findDataset(c, name, version)
+		reference, err := findDataset(ctx, cmd, name, version)
 		if err == nil && reference == source.dataset {
-			cmdutil.Notef(c,
+			cmdutil.Notef(cmd,
 				"Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.", reference)
 		}
 		return reference, err
 	}
-	setups, err = stage.Pin(c.Context, source.space, names, setups, findReference)
+	setups, err = stage.Pin(ctx, source.space, names, setups, findReference)
 	if err != nil {
 		return nil, err
 	}
 
 	gating := &loop.Gating{
 		Setups:          setups,
-		FalseRejections: cmp.Or(c.Float64("false-rejections"), loop.DefaultFalseRejections),
+		FalseRejections: cmp.Or(cmd.Float("false-rejections"), loop.DefaultFalseRejections),
 
 		FastFingerprints: true, // as in a new campaign
 	}
-	err = cmdutil.WithElapsed(c, "loading the gates", func(ctx context.Context) error {
+	err = cmdutil.WithElapsed(ctx, cmd, "loading the gates", func(ctx context.Context) error {
 		loaded, err = stage.Load(ctx, source.space, names, gating)
 		return err
 	})

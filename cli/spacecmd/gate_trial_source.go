@@ -1,6 +1,7 @@
 package spacecmd
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -9,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/datacmd"
@@ -38,31 +39,31 @@ type trialSource struct {
 
 // openTrialSource opens the samples that the command line names. The argument is a dataset only if it has the form of
 // one and no such path exists.
-func openTrialSource(c *cli.Context, o program.Options) (*trialSource, error) {
-	if c.IsSet("generator-cmd") {
-		if c.NArg() > 0 {
-			return nil, usage.Errorf("give either %q or --generator-cmd", c.Args().First())
+func openTrialSource(ctx context.Context, cmd *cli.Command, o program.Options) (*trialSource, error) {
+	if cmd.IsSet("generator-cmd") {
+		if cmd.NArg() > 0 {
+			return nil, usage.Errorf("give either %q or --generator-cmd", cmd.Args().First())
 		}
-		return generatedSource(c, o)
+		return generatedSource(ctx, cmd, o)
 	}
 
-	args, err := cmdutil.Arguments(c, "DATASET|PATH")
+	args, err := cmdutil.Arguments(cmd, "DATASET|PATH")
 	if err != nil {
 		return nil, err
 	}
 	name, version, parseErr := gate.SplitDataset(args[0])
 	if _, err := os.Stat(args[0]); err == nil || parseErr != nil {
-		return folderSource(c, args[0])
+		return folderSource(ctx, cmd, args[0])
 	}
-	if c.IsSet("space") {
+	if cmd.IsSet("space") {
 		return nil, usage.Errorf("--space is for a folder or a generator, and there is no folder %s", args[0])
 	}
-	return datasetSource(c, name, version)
+	return datasetSource(ctx, cmd, name, version)
 }
 
 // trialSpace returns the space that --space names, or else fallback.
-func trialSpace(c *cli.Context, fallback *loop.Space) (*loop.Space, error) {
-	path := c.String("space")
+func trialSpace(ctx context.Context, cmd *cli.Command, fallback *loop.Space) (*loop.Space, error) {
+	path := cmd.String("space")
 	if path == "" {
 		return fallback, nil
 	}
@@ -71,11 +72,11 @@ func trialSpace(c *cli.Context, fallback *loop.Space) (*loop.Space, error) {
 	name, version, parseErr := gate.SplitDataset(path)
 	if parseErr == nil && !strings.HasSuffix(path, ".yaml") && !strings.HasSuffix(path, ".json") {
 		if info, err := os.Stat(path); err != nil || info.IsDir() {
-			return cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
+			return cmdutil.FetchSpace(ctx, cmd, cmdutil.NewClient(cmd), name, version)
 		}
 	}
 
-	space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
+	space, err := cmdutil.ParseFile(cmd, path, spec.ParseSpace)
 	if err != nil {
 		return nil, err
 	}
@@ -84,12 +85,12 @@ func trialSpace(c *cli.Context, fallback *loop.Space) (*loop.Space, error) {
 
 // sampleSubset chooses about --limit of total samples, by their hashes, so that every run chooses the same. It returns
 // the predicate that keeps a sample, and the number of samples to expect.
-func sampleSubset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool, expected int64) {
-	limit := c.Int64("limit")
+func sampleSubset(cmd *cli.Command, total int64) (keep func(hash loop.Digest) bool, expected int64) {
+	limit := cmd.Int64("limit")
 	if limit == 0 || limit >= total {
 		return func(loop.Digest) bool { return true }, total
 	}
-	cmdutil.Notef(c, "Judging about %s of %s samples; --limit 0 judges all.",
+	cmdutil.Notef(cmd, "Judging about %s of %s samples; --limit 0 judges all.",
 		humanize.Thousands(limit), humanize.Thousands(total))
 
 	// Calibration splits references by the first 8 bytes of their digests. Use the next 8, so that this choice is
@@ -99,8 +100,8 @@ func sampleSubset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool
 }
 
 // findDataset resolves a dataset version, which is the latest if version is 0.
-func findDataset(c *cli.Context, name string, version int) (loop.Reference, error) {
-	d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version)
+func findDataset(ctx context.Context, cmd *cli.Command, name string, version int) (loop.Reference, error) {
+	d, err := cmdutil.NewClient(cmd).Dataset(ctx, name, version)
 	if errors.Is(err, loop.ErrNotFound) {
 		missing := strings.TrimSuffix(humanize.Versioned(name, version), "@0")
 		return loop.Reference{}, &loop.Error{
@@ -110,7 +111,7 @@ func findDataset(c *cli.Context, name string, version int) (loop.Reference, erro
 	}
 
 	if d.Retired {
-		cmdutil.Notef(c, "Warning: %s@%d is retired.", d.Name, d.Version)
+		cmdutil.Notef(cmd, "Warning: %s@%d is retired.", d.Name, d.Version)
 	}
 
 	return loop.Reference{
@@ -123,16 +124,16 @@ func findDataset(c *cli.Context, name string, version int) (loop.Reference, erro
 }
 
 // datasetSource streams the samples of a dataset version from the server.
-func datasetSource(c *cli.Context, name string, version int) (*trialSource, error) {
-	dataset, err := findDataset(c, name, version)
+func datasetSource(ctx context.Context, cmd *cli.Command, name string, version int) (*trialSource, error) {
+	dataset, err := findDataset(ctx, cmd, name, version)
 	if err != nil {
 		return nil, err
 	}
 
-	client := cmdutil.NewClient(c)
+	client := cmdutil.NewClient(cmd)
 
 	// Only the header is wanted, which names the space, so ask for the rows after the last.
-	header, rows, err := client.Rows(c.Context, dataset.Dataset, dataset.Version, int64(dataset.Samples))
+	header, rows, err := client.Rows(ctx, dataset.Dataset, dataset.Version, int64(dataset.Samples))
 	if err != nil {
 		return nil, err
 	}
@@ -145,17 +146,17 @@ func datasetSource(c *cli.Context, name string, version int) (*trialSource, erro
 	// A space is written NAME@VERSION too.
 	name, version, err = gate.SplitDataset(header.Space)
 	if err == nil {
-		source.space, err = cmdutil.FetchSpace(c, client, name, version)
+		source.space, err = cmdutil.FetchSpace(ctx, cmd, client, name, version)
 	}
 	if err != nil {
 		return nil, err
 	}
 
 	var keep func(loop.Digest) bool
-	keep, source.expected = sampleSubset(c, int64(dataset.Samples))
+	keep, source.expected = sampleSubset(cmd, int64(dataset.Samples))
 	source.examples = func(yield func(gatetrial.Example, error) bool) {
 		references := gate.ServerReferences{Client: client}
-		for sample, err := range references.Samples(c.Context, dataset, source.space, keep) {
+		for sample, err := range references.Samples(ctx, dataset, source.space, keep) {
 			example := gatetrial.Example{Sample: sample}
 			if err == nil {
 				example.Name = sample.Digest.String()
@@ -169,15 +170,15 @@ func datasetSource(c *cli.Context, name string, version int) (*trialSource, erro
 }
 
 // folderSource reads a folder or table as hone import does.
-func folderSource(c *cli.Context, path string) (*trialSource, error) {
-	space, err := trialSpace(c, &loop.Space{Name: "unnamed"})
+func folderSource(ctx context.Context, cmd *cli.Command, path string) (*trialSource, error) {
+	space, err := trialSpace(ctx, cmd, &loop.Space{Name: "unnamed"})
 	if err != nil {
 		return nil, err
 	}
 
-	source, err := importing.Open(c.Context, path, space, importing.Options{
+	source, err := importing.Open(ctx, path, space, importing.Options{
 		Rename: map[string]string{"png": "image.png"}, // the name that a generated image has
-		Read:   datacmd.ExampleTable(c, space),
+		Read:   datacmd.ExampleTable(cmd, space),
 
 		KeepFaulty: true, // the gates are to judge them
 	})
@@ -192,7 +193,7 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 	}
 
 	// The subset is chosen by the hash of an example's name, because its content has not been read yet.
-	keep, expected := sampleSubset(c, total)
+	keep, expected := sampleSubset(cmd, total)
 	keepName := func(name string) bool { return keep(sha256.Sum256([]byte(name))) }
 
 	return &trialSource{
@@ -223,25 +224,25 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 }
 
 // generatedSource runs --generator-cmd for a few samples.
-func generatedSource(c *cli.Context, options program.Options) (*trialSource, error) {
-	space, err := trialSpace(c, program.CheckSpace())
+func generatedSource(ctx context.Context, cmd *cli.Command, options program.Options) (*trialSource, error) {
+	space, err := trialSpace(ctx, cmd, program.CheckSpace())
 	if err != nil {
 		return nil, err
 	}
 
-	if path := c.String("space"); space.DrawsAssets() {
+	if path := cmd.String("space"); space.DrawsAssets() {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return nil, usage.Errorf(
 				"a space that draws assets must be a file here: hone space show %s > space.yaml", path)
 		}
-		space, options.Assets, err = spaceWithAssets(c, path, text, options.Dir)
+		space, options.Assets, err = spaceWithAssets(ctx, cmd, path, text, options.Dir)
 		if err != nil {
 			return nil, err
 		}
 	}
 
-	samples, err := testSamples(c, options, space)
+	samples, err := testSamples(ctx, cmd, options, space)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -32,7 +32,7 @@ func GeneratorCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "generator",
 		Usage: "test generators (programs that produce samples)",
-		Subcommands: []*cli.Command{{
+		Commands: []*cli.Command{{
 			Name:      "check",
 			Usage:     "test that a generator follows the protocol",
 			ArgsUsage: "[CMD ...]",
@@ -50,61 +50,61 @@ Examples:
    hone generator check --builtin shapes`,
 			Flags: append(checkFlags(),
 				flags.String("builtin", "check the built-in generator `NAME`: "+shapes.GeneratorName)),
-			Action: func(c *cli.Context) error {
-				command, err := commandToCheck(c)
+			Action: func(ctx context.Context, cmd *cli.Command) error {
+				command, err := commandToCheck(cmd)
 				if err != nil {
 					return err
 				}
-				space, options, err := checkOptions(c, c.IsSet("builtin"))
+				space, options, err := checkOptions(ctx, cmd, cmd.IsSet("builtin"))
 				if err != nil {
 					return err
 				}
 				defer os.RemoveAll(options.Dir)
 
 				var findings []program.Finding
-				if c.IsSet("builtin") {
-					findings, err = checkBuiltIn(c, space)
+				if cmd.IsSet("builtin") {
+					findings, err = checkBuiltIn(ctx, cmd, space)
 				} else {
-					options.Command = worker.WithProjectEdits(command, c.App.ErrWriter)
+					options.Command = worker.WithProjectEdits(command, cmd.ErrWriter)
 
 					// A Room loads programs into GPU memory and measures them, so the check can report their use of it.
-					options.Room, err = worker.TrialRoom(c.Context)
+					options.Room, err = worker.TrialRoom(ctx)
 					if err != nil {
-						cmdutil.Notef(c, "Not all memory can be measured: %v", err)
+						cmdutil.Notef(cmd, "Not all memory can be measured: %v", err)
 					}
-					findings, err = program.CheckGenerator(c.Context, options, space)
+					findings, err = program.CheckGenerator(ctx, options, space)
 				}
 				if err != nil {
 					return err
 				}
 
-				return showFindings(c, findings)
+				return showFindings(cmd, findings)
 			},
 		}},
 	}
 }
 
 // commandToCheck returns the arguments, or else the project's generator, whose space then is the default.
-func commandToCheck(c *cli.Context) (string, error) {
-	if c.IsSet("builtin") {
+func commandToCheck(cmd *cli.Command) (string, error) {
+	if cmd.IsSet("builtin") {
 		return "", nil
 	}
-	if c.NArg() > 0 {
-		return commandLine(c)
+	if cmd.NArg() > 0 {
+		return commandLine(cmd)
 	}
 
-	p, err := openProjectWithGenerator(c, "CMD, a command to run")
+	p, err := openProjectWithGenerator(cmd, "CMD, a command to run")
 	if err != nil {
 		return "", err
 	}
 	for flag, limit := range map[string]time.Duration{"unit-timeout": p.UnitTimeout, "start-timeout": p.StartTimeout} {
-		if limit > 0 && !c.IsSet(flag) {
-			if err := c.Set(flag, limit.String()); err != nil {
+		if limit > 0 && !cmd.IsSet(flag) {
+			if err := cmd.Set(flag, limit.String()); err != nil {
 				return "", err
 			}
 		}
 	}
-	return p.Generator, c.Set("space", cmp.Or(c.String("space"), p.SpaceFile.Name))
+	return p.Generator, cmd.Set("space", cmp.Or(cmd.String("space"), p.SpaceFile.Name))
 }
 
 func checkFlags() []cli.Flag {
@@ -120,13 +120,13 @@ func checkFlags() []cli.Flag {
 // checkOptions returns the space for a check and the options for running the program. Without --space it uses the
 // built-in generator's space if useShapes is set, and a small test space otherwise. The caller must remove the
 // options' Dir.
-func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options, error) {
+func checkOptions(ctx context.Context, cmd *cli.Command, useShapes bool) (*loop.Space, program.Options, error) {
 	options := program.Options{
 		Name:         "check",
-		Logger:       worker.Logger(c),
-		Credentials:  worker.Credentials(c),
-		StartTimeout: c.Duration("start-timeout"),
-		UnitTimeout:  c.Duration("unit-timeout"),
+		Logger:       worker.Logger(cmd),
+		Credentials:  worker.Credentials(cmd),
+		StartTimeout: cmd.Duration("start-timeout"),
+		UnitTimeout:  cmd.Duration("unit-timeout"),
 	}
 	if options.StartTimeout <= 0 || options.UnitTimeout <= 0 {
 		return nil, options, usage.Errorf("--start-timeout and --unit-timeout must be more than 0s")
@@ -135,9 +135,9 @@ func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options,
 	space := program.CheckSpace()
 	var text []byte
 	var err error
-	path := c.String("space")
+	path := cmd.String("space")
 	if path != "" {
-		text, err = cmdutil.ReadDocument(c, path)
+		text, err = cmdutil.ReadDocument(cmd, path)
 		if err != nil {
 			return nil, options, err
 		}
@@ -152,7 +152,7 @@ func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options,
 	}
 	err = embedded.ProvidePython(filepath.Join(options.Dir, "python"))
 	if err == nil && text != nil {
-		space, options.Assets, err = spaceWithAssets(c, path, text, options.Dir)
+		space, options.Assets, err = spaceWithAssets(ctx, cmd, path, text, options.Dir)
 	}
 	if err != nil {
 		_ = os.RemoveAll(options.Dir)
@@ -162,26 +162,26 @@ func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options,
 
 // commandLine turns the arguments into a shell command. A single argument is used verbatim; several are quoted and
 // joined.
-func commandLine(c *cli.Context) (string, error) {
-	words := c.Args().Slice()
+func commandLine(cmd *cli.Command) (string, error) {
+	words := cmd.Args().Slice()
 	if len(words) == 0 {
-		return "", cmdutil.Misusef(c, "needs CMD, a command to run")
+		return "", cmdutil.Misusef(cmd, "needs CMD, a command to run")
 	}
 	if len(words) == 1 {
-		return words[0], cmdutil.RejectNamePrefix("what "+c.Command.HelpName+" takes", words[0])
+		return words[0], cmdutil.RejectNamePrefix("what "+cmd.FullName()+" takes", words[0])
 	}
 	return strings.Join(lists.Map(words, placeholder.Quote), " "), nil
 }
 
 // checkBuiltIn runs the checks on the generator that --builtin names, in this process.
-func checkBuiltIn(c *cli.Context, space *loop.Space) ([]program.Finding, error) {
-	if c.NArg() > 0 {
-		return nil, usage.Errorf("--builtin takes no CMD, got %q", c.Args().First())
+func checkBuiltIn(ctx context.Context, cmd *cli.Command, space *loop.Space) ([]program.Finding, error) {
+	if cmd.NArg() > 0 {
+		return nil, usage.Errorf("--builtin takes no CMD, got %q", cmd.Args().First())
 	}
-	if name := c.String("builtin"); name != shapes.GeneratorName {
+	if name := cmd.String("builtin"); name != shapes.GeneratorName {
 		return nil, usage.Errorf("there is no built-in generator %q; there is %s", name, shapes.GeneratorName)
 	}
-	return program.CheckMaker(c.Context, builtInAdapter{shapes.Generator{}}, space)
+	return program.CheckMaker(ctx, builtInAdapter{shapes.Generator{}}, space)
 }
 
 // builtInAdapter adapts a Go generator to [program.Maker], the interface through which the checks drive a program.
@@ -204,8 +204,8 @@ func (b builtInAdapter) Make(
 }
 
 // showFindings prints the findings and returns an error if any check failed.
-func showFindings(c *cli.Context, findings []program.Finding) error {
-	err := cmdutil.Show(c, findings, func(w io.Writer) { writeFindings(w, findings) })
+func showFindings(cmd *cli.Command, findings []program.Finding) error {
+	err := cmdutil.Show(cmd, findings, func(w io.Writer) { writeFindings(w, findings) })
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package spacecmd
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	root "hone"
 	"hone/cli/cmdutil"
@@ -63,20 +64,20 @@ Examples:
 			flags.Duration("timeout", 2*time.Minute, "with --from, the `TIME` limit for each call"),
 			flags.Bool("verbose", "with --from, show each call's command"),
 		},
-		Action: func(c *cli.Context) error {
-			if c.IsSet("from") {
-				return initFromCommand(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			if cmd.IsSet("from") {
+				return initFromCommand(ctx, cmd)
 			}
 
-			example := c.String("example")
+			example := cmd.String("example")
 			out := initResult{Dir: "."}
-			if c.IsSet("example") && !slices.Contains(examples, example) {
+			if cmd.IsSet("example") && !slices.Contains(examples, example) {
 				return usage.Errorf("there is no example %q; the examples are %s", example, humanize.List(examples))
 			}
 
 			// DIR is required for the starter, and optional for an example.
-			if example == "" || c.NArg() > 0 {
-				args, err := cmdutil.Arguments(c, "DIR")
+			if example == "" || cmd.NArg() > 0 {
+				args, err := cmdutil.Arguments(cmd, "DIR")
 				if err != nil {
 					return err
 				}
@@ -92,7 +93,7 @@ Examples:
 			if err := writeStarter(out.Dir, files); err != nil {
 				return err
 			}
-			return cmdutil.Show(c, out, func(w io.Writer) { writeNextSteps(w, &out, example) })
+			return cmdutil.Show(cmd, out, func(w io.Writer) { writeNextSteps(w, &out, example) })
 		},
 	}
 }

@@ -2,6 +2,7 @@ package spacecmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/internal/filetree"
@@ -21,17 +22,17 @@ import (
 )
 
 // initFromCommand drafts a project in the folder in which the user's command runs.
-func initFromCommand(c *cli.Context) error {
+func initFromCommand(ctx context.Context, cmd *cli.Command) error {
 	switch {
-	case c.IsSet("example"):
+	case cmd.IsSet("example"):
 		return usage.Errorf("--from and --example each write a project: give one of them")
-	case c.NArg() > 1:
+	case cmd.NArg() > 1:
 		return usage.Errorf("--from takes the whole command as one argument: put it in quotes")
-	case c.Duration("timeout") <= 0:
+	case cmd.Duration("timeout") <= 0:
 		return usage.Errorf("--timeout must be more than 0s")
 	}
 
-	dir := cmp.Or(c.Args().First(), ".")
+	dir := cmp.Or(cmd.Args().First(), ".")
 	if err := os.Chdir(dir); err != nil {
 		return usage.Errorf("%s: %v; with --from, DIR is the folder in which you run the command, and the command "+
 			"needs quotes", dir, errors.Unwrap(err))
@@ -42,13 +43,13 @@ func initFromCommand(c *cli.Context) error {
 	}
 
 	handler := slog.DiscardHandler
-	if c.Bool("verbose") {
-		handler = slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: slog.LevelDebug})
+	if cmd.Bool("verbose") {
+		handler = slog.NewTextHandler(cmd.ErrWriter, &slog.HandlerOptions{Level: slog.LevelDebug})
 	}
-	draft, err := projectdraft.New(c.Context, projectdraft.Options{
-		Command: c.String("from"),
-		Timeout: c.Duration("timeout"),
-		Notef:   func(format string, args ...any) { cmdutil.Notef(c, format, args...) },
+	draft, err := projectdraft.New(ctx, projectdraft.Options{
+		Command: cmd.String("from"),
+		Timeout: cmd.Duration("timeout"),
+		Notef:   func(format string, args ...any) { cmdutil.Notef(cmd, format, args...) },
 		Logger:  slog.New(handler),
 	})
 	if err != nil {
@@ -61,7 +62,7 @@ func initFromCommand(c *cli.Context) error {
 		return err
 	}
 
-	err = cmdutil.Show(c, out, func(w io.Writer) {
+	err = cmdutil.Show(cmd, out, func(w io.Writer) {
 		for _, warning := range out.Warnings {
 			fmt.Fprintln(w, "Warning:", warning)
 		}

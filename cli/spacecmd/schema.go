@@ -1,7 +1,9 @@
 package spacecmd
 
 import (
-	"github.com/urfave/cli/v2"
+	"context"
+
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
@@ -40,12 +42,12 @@ The schema project is that of hone.yaml.
 
 Example:
    hone schema campaign > campaign.schema.json`,
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
+		Action: cmdutil.OneArg("NAME", func(_ context.Context, cmd *cli.Command, name string) error {
 			schema, ok := Schemas[name]
 			if !ok {
 				return usage.Errorf("there is no schema %q; there are %s", name, humanize.List(known))
 			}
-			_, err := c.App.Writer.Write(schema())
+			_, err := cmd.Writer.Write(schema())
 			return err
 		}),
 	}

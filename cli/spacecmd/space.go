@@ -1,11 +1,12 @@
 package spacecmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
@@ -20,7 +21,7 @@ func SpaceCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "space",
 		Usage: "manage spaces (factors, constraints and the target distribution)",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			spaceInitCommand(),
 			campaigncmd.SpacePutCommand(),
 			spaceShowCommand(),
@@ -44,22 +45,22 @@ func spaceShowCommand() *cli.Command {
 		flags.String("fitted", "print the space of `CAMPAIGN` with the ranges and shares of its latest tilt"),
 	}
 	showOriginal := command.Action
-	command.Action = func(c *cli.Context) error {
-		if c.IsSet("fitted") {
-			return showFittedSpace(c)
+	command.Action = func(ctx context.Context, cmd *cli.Command) error {
+		if cmd.IsSet("fitted") {
+			return showFittedSpace(ctx, cmd)
 		}
-		return showOriginal(c)
+		return showOriginal(ctx, cmd)
 	}
 	return command
 }
 
-func showFittedSpace(c *cli.Context) error {
-	campaign := c.String("fitted")
-	if c.NArg() > 0 || campaign == "" {
+func showFittedSpace(ctx context.Context, cmd *cli.Command) error {
+	campaign := cmd.String("fitted")
+	if cmd.NArg() > 0 || campaign == "" {
 		return usage.Errorf("--fitted takes a campaign, which determines the space: hone space show --fitted CAMPAIGN")
 	}
 
-	document, err := report.FittedSpace(c.Context, cmdutil.NewClient(c), campaign)
+	document, err := report.FittedSpace(ctx, cmdutil.NewClient(cmd), campaign)
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func showFittedSpace(c *cli.Context) error {
 		return loop.NotFound("--fitted", "no round of campaign %s is tilted (reweighted by sample scores): see hone round explain %[1]s", campaign)
 	}
 
-	return cmdutil.Show(c, map[string]string{"document": string(document)}, func(w io.Writer) {
+	return cmdutil.Show(cmd, map[string]string{"document": string(document)}, func(w io.Writer) {
 		fmt.Fprintln(w, strings.TrimSuffix(string(document), "\n"))
 	})
 }

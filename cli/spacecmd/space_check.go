@@ -1,13 +1,14 @@
 package spacecmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"math"
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -36,12 +37,12 @@ Example:
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random `SEED`"},
 			whereFlag(),
 		},
-		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
-			if n := c.Int("draw"); n < 0 || n > 10_000 {
+		Action: cmdutil.OneArg("FILE", func(_ context.Context, cmd *cli.Command, path string) error {
+			if n := cmd.Int("draw"); n < 0 || n > 10_000 {
 				return usage.Errorf("--draw %d: 0 to 10000", n)
 			}
 
-			space, err := cmdutil.ParseFile(c, path, spec.ParseSpace)
+			space, err := cmdutil.ParseFile(cmd, path, spec.ParseSpace)
 			if err != nil {
 				return err
 			}
@@ -52,7 +53,7 @@ Example:
 				return err
 			}
 
-			drawn, err := drawScenarios(c, &space, c.Int("draw"))
+			drawn, err := drawScenarios(cmd, &space, cmd.Int("draw"))
 			if err != nil {
 				return err
 			}
@@ -61,22 +62,22 @@ Example:
 			out.Drawn = lists.Map(drawn, func(scenario loop.Scenario) map[string]any {
 				return api.Describe(&space, scenario).Scenario
 			})
-			return cmdutil.Show(c, out, func(w io.Writer) { writeCheck(w, &space, &out, drawn) })
+			return cmdutil.Show(cmd, out, func(w io.Writer) { writeCheck(w, &space, &out, drawn) })
 		}),
 	}
 }
 
 // drawScenarios draws n scenarios, using --where and --seed.
-func drawScenarios(c *cli.Context, space *loop.Space, n int) ([]loop.Scenario, error) {
+func drawScenarios(cmd *cli.Command, space *loop.Space, n int) ([]loop.Scenario, error) {
 	var slice loop.Slice
-	if where := c.String("where"); where != "" {
+	if where := cmd.String("where"); where != "" {
 		var err error
 		slice, err = spec.ParseSlice(space, where)
 		if err != nil {
 			return nil, fmt.Errorf("--where: %w", err)
 		}
 	}
-	return space.Draw(slice, n, c.Uint64("seed"))
+	return space.Draw(slice, n, cmd.Uint64("seed"))
 }
 
 // writeCheck prints the review of a space: its size, its factors, its warnings, and the scenarios that were drawn.

@@ -1,9 +1,10 @@
 package spacecmd
 
 import (
+	"context"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/spacediff"
@@ -22,14 +23,14 @@ renamed (key was) are matched with their old names.
 
 Example:
    hone space diff shapes@1 shapes@2`,
-		Action: cmdutil.TwoArgs("A", "B", func(c *cli.Context, a, b string) error {
+		Action: cmdutil.TwoArgs("A", "B", func(ctx context.Context, cmd *cli.Command, a, b string) error {
 			var spaces [2]*loop.Space
 			for i, arg := range []string{a, b} {
 				name, version, err := usage.ParseVersioned(arg)
 				if err != nil {
 					return err
 				}
-				spaces[i], err = cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
+				spaces[i], err = cmdutil.FetchSpace(ctx, cmd, cmdutil.NewClient(cmd), name, version)
 				if err != nil {
 					return err
 				}
@@ -42,7 +43,7 @@ Example:
 
 			// Add the slices that A names or that its campaigns boost, where their share differs in B.
 			tracked := spacediff.NewTrackedSlices(spaces[0], spaces[1])
-			diff.Campaigns, err = tracked.Boosted(c, func(space string) bool { return space == diff.A })
+			diff.Campaigns, err = tracked.Boosted(ctx, cmd, func(space string) bool { return space == diff.A })
 			if err != nil {
 				return err
 			}
@@ -51,7 +52,7 @@ Example:
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, diff, func(w io.Writer) { spacediff.Write(w, diff) })
+			return cmdutil.Show(cmd, diff, func(w io.Writer) { spacediff.Write(w, diff) })
 		}),
 	}
 }

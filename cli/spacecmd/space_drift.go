@@ -1,13 +1,14 @@
 package spacecmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -46,8 +47,8 @@ Exit codes: 0 no drift, 1 drift, 2 no result (no observations, an unreadable fil
 Example:
    hone space drift shapes --since 30d
    hone space drift shapes --field week-50.csv`,
-		Action: func(c *cli.Context) error {
-			drift, err := showDrift(c)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			drift, err := showDrift(ctx, cmd)
 			if err != nil {
 				return cmdutil.InconclusiveError{Err: err} // so that exit code 1 always means drift
 			}
@@ -58,34 +59,34 @@ Example:
 
 // showDrift prints the drift report. Having no observations is an error, so that a monitoring job does not pass
 // for lack of data.
-func showDrift(c *cli.Context) (drift api.Drift, err error) {
-	name, version, err := cmdutil.SpaceArgument(c)
+func showDrift(ctx context.Context, cmd *cli.Command) (drift api.Drift, err error) {
+	name, version, err := cmdutil.SpaceArgument(ctx, cmd)
 	if err != nil {
 		return drift, err
 	}
 
 	noData := "there are no observations of " + name
-	if field := c.String("field"); field != "" {
-		if c.IsSet("since") || c.IsSet("source") {
+	if field := cmd.String("field"); field != "" {
+		if cmd.IsSet("since") || cmd.IsSet("source") {
 			return drift, usage.Errorf(
 				"--field cannot be combined with --since or --source, which filter posted observations")
 		}
 		noData = field + " has no values for any factor of " + name
-		drift, err = fieldDrift(c, name, version, field)
+		drift, err = fieldDrift(ctx, cmd, name, version, field)
 	} else {
-		options := api.DriftOptions{Since: c.String("since"), Source: c.String("source"), Version: version}
-		isStructured := slices.Contains([]string{cmdutil.OutputJSON, cmdutil.OutputYAML}, c.String("output"))
-		options.Brief = !c.Bool("all") && !isStructured
+		options := api.DriftOptions{Since: cmd.String("since"), Source: cmd.String("source"), Version: version}
+		isStructured := slices.Contains([]string{cmdutil.OutputJSON, cmdutil.OutputYAML}, cmd.String("output"))
+		options.Brief = !cmd.Bool("all") && !isStructured
 		noData += humanize.Optional(" by %s", options.Source) + humanize.Optional(" since %s", options.Since) +
 			" (post some with hone observations push)"
-		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, options)
+		drift, err = cmdutil.NewClient(cmd).Drift(ctx, name, options)
 	}
 	if err != nil {
 		return drift, err
 	}
 
-	write := func(w io.Writer) { writeDrift(w, &drift, c.Bool("all"), retargetHint(c, drift.Space)) }
-	if err := cmdutil.Show(c, drift, write); err != nil {
+	write := func(w io.Writer) { writeDrift(w, &drift, cmd.Bool("all"), retargetHint(cmd, drift.Space)) }
+	if err := cmdutil.Show(cmd, drift, write); err != nil {
 		return drift, err
 	}
 	if len(drift.Factors) == 0 {
@@ -114,13 +115,13 @@ func driftError(drift *api.Drift) error {
 }
 
 // retargetHint returns the command that fits the target to the compared data.
-func retargetHint(c *cli.Context, space string) string {
+func retargetHint(cmd *cli.Command, space string) string {
 	command := "hone space retarget " + space
-	if c.String("field") != "" {
+	if cmd.String("field") != "" {
 		return "hone observations push, and then " + command
 	}
 	for _, flag := range []string{"since", "source"} {
-		if value := c.String(flag); value != "" {
+		if value := cmd.String(flag); value != "" {
 			command += " --" + flag + " " + humanize.ShellQuote(value)
 		}
 	}

@@ -3,6 +3,7 @@ package spacecmd
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -10,7 +11,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -28,8 +29,10 @@ import (
 // as the server counts posted observations, and runs the same three tests: on single factors, on pairs of factors, and
 // on the slices that the space names or campaigns boost. The tests' inputs are sightings: weighted counts of a value,
 // of a pair of levels, or of a slice. A sighting's count is called Things.
-func fieldDrift(c *cli.Context, name string, version int, path string) (drift api.Drift, err error) {
-	space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
+func fieldDrift(
+	ctx context.Context, cmd *cli.Command, name string, version int, path string,
+) (drift api.Drift, err error) {
+	space, err := cmdutil.FetchSpace(ctx, cmd, cmdutil.NewClient(cmd), name, version)
 	if err != nil {
 		return drift, err
 	}
@@ -37,12 +40,12 @@ func fieldDrift(c *cli.Context, name string, version int, path string) (drift ap
 	// Collect the slices to test in tracked.Found. There is no second space to compare with, so both are the same.
 	tracked := spacediff.NewTrackedSlices(space, space)
 	isAnyVersion := func(versioned string) bool { return humanize.Unversioned(versioned) == space.Name }
-	if _, err := tracked.Boosted(c, isAnyVersion); err != nil {
+	if _, err := tracked.Boosted(ctx, cmd, isAnyVersion); err != nil {
 		return drift, err
 	}
 
 	// Push reads and converts the table as for a post; the callback analyses the rows instead of sending them.
-	_, err = tableinput.Push(c, space, path, loop.ObservationParts,
+	_, err = tableinput.Push(ctx, cmd, space, path, loop.ObservationParts,
 		func(rows *outcomes.OutcomeTable, _ func(int64)) (api.Posted, error) {
 			counts := fieldCounts{space: space, combinations: map[string]float64{}, groups: map[string]*fieldGroup{}}
 			sightings, err := counts.countRows(rows)

@@ -2,13 +2,14 @@ package spacecmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -46,12 +47,12 @@ rows are shrunk towards the overall shares. Unknown values are ignored.
 
 Example:
    hone space init --from evals.parquet --field real.parquet --error 'correct = false' > space.yaml`,
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			if err := cmdutil.RequireFlags(c, "from"); err != nil {
+		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
+			if err := cmdutil.RequireFlags(cmd, "from"); err != nil {
 				return err
 			}
 
-			d, err := readDraft(c)
+			d, err := readDraft(ctx, cmd)
 			if err != nil {
 				return err
 			}
@@ -60,15 +61,15 @@ Example:
 				return err
 			}
 
-			if path := c.String("to"); path != "" {
+			if path := cmd.String("to"); path != "" {
 				if err := writeNew(path, text); err != nil {
 					return err
 				}
-				cmdutil.Notef(c, "wrote %s; review and edit it, then run: hone space check %s", path, path)
+				cmdutil.Notef(cmd, "wrote %s; review and edit it, then run: hone space check %s", path, path)
 				return nil
 			}
 
-			_, err = io.WriteString(c.App.Writer, text)
+			_, err = io.WriteString(cmd.Writer, text)
 			return err
 		}),
 	}
@@ -88,12 +89,12 @@ func writeNew(path, text string) error {
 }
 
 // readDraft reads the tables that the flags name, and decides which of their columns become factors.
-func readDraft(c *cli.Context) (d *spacedraft.Draft, err error) {
+func readDraft(ctx context.Context, cmd *cli.Command) (d *spacedraft.Draft, err error) {
 	d = &spacedraft.Draft{
-		From:           c.String("from"),
-		DeploymentFile: c.String("field"),
-		Name:           c.String("name"),
-		Dependence:     c.Bool("dependence"),
+		From:           cmd.String("from"),
+		DeploymentFile: cmd.String("field"),
+		Name:           cmd.String("name"),
+		Dependence:     cmd.Bool("dependence"),
 	}
 	d.Name = cmp.Or(d.Name, spacedraft.NameOf(d.From))
 	if !sample.ValidName(d.Name) {
@@ -101,24 +102,24 @@ func readDraft(c *cli.Context) (d *spacedraft.Draft, err error) {
 			d.Name)
 	}
 
-	table, err := tableinput.Open(c, d.From)
+	table, err := tableinput.Open(ctx, cmd, d.From)
 	if err != nil {
 		return nil, err
 	}
 	defer cleanup.Join(&err, table.Close)
 
 	if d.DeploymentFile != "" {
-		options, closeBar := tableinput.ReadOptions(c)
-		deployment, err := table.ReadDeployment(c.Context, d.DeploymentFile, options)
+		options, closeBar := tableinput.ReadOptions(cmd)
+		deployment, err := table.ReadDeployment(ctx, d.DeploymentFile, options)
 		closeBar()
 		if err != nil {
 			return nil, tableinput.FlagError(err)
 		}
-		tableinput.PrintNotes(c.App.ErrWriter, deployment)
+		tableinput.PrintNotes(cmd.ErrWriter, deployment)
 	}
 
 	// Turn each usable column into a factor, and its values into levels.
-	encoded, err := table.Encode(c.Context, tableinput.Selection(c))
+	encoded, err := table.Encode(ctx, tableinput.Selection(cmd))
 	if err != nil {
 		return nil, tableinput.FlagError(err)
 	}
@@ -134,7 +135,7 @@ func readDraft(c *cli.Context) (d *spacedraft.Draft, err error) {
 		}
 	}
 
-	cmdutil.WriteLines(c.App.ErrWriter, slices.Concat(d.Warnings, encoded.Notes))
+	cmdutil.WriteLines(cmd.ErrWriter, slices.Concat(d.Warnings, encoded.Notes))
 
 	for f := range encoded.Space.Factors {
 		if reason := spacedraft.Unsuitable(encoded.Columns[f].Type, &encoded.Space.Factors[f]); reason != "" {
@@ -156,7 +157,7 @@ func readDraft(c *cli.Context) (d *spacedraft.Draft, err error) {
 	d.Rows = encoded.Without(drop)
 
 	if d.DeploymentFile != "" {
-		field, err := table.EncodeDeployment(c.Context, encoded)
+		field, err := table.EncodeDeployment(ctx, encoded)
 		if err != nil {
 			return nil, tableinput.FlagError(err)
 		}

@@ -1,10 +1,11 @@
 package spacediff
 
 import (
+	"context"
 	"math"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -57,16 +58,18 @@ func (t *TrackedSlices) add(slice loop.Slice, user string) {
 
 // Boosted adds the slices boosted in the latest round of each campaign whose space (NAME@VERSION) satisfies matches,
 // and returns those campaigns' names.
-func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool) (names []string, err error) {
+func (t *TrackedSlices) Boosted(
+	ctx context.Context, cmd *cli.Command, matches func(space string) bool,
+) (names []string, err error) {
 	names = []string{}
-	client := cmdutil.NewClient(c)
-	campaigns, err := client.Campaigns(c.Context)
+	client := cmdutil.NewClient(cmd)
+	campaigns, err := client.Campaigns(ctx)
 	if err != nil {
 		return nil, err
 	}
 
 	for _, summary := range campaigns {
-		campaign, err := client.Campaign(c.Context, summary.Name)
+		campaign, err := client.Campaign(ctx, summary.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -78,7 +81,7 @@ func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool)
 		if campaign.Round == 0 { // none has been decided
 			continue
 		}
-		round, err := client.Round(c.Context, summary.Name, campaign.Round, 0)
+		round, err := client.Round(ctx, summary.Name, campaign.Round, 0)
 		if err != nil {
 			return nil, err
 		}

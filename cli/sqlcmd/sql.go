@@ -2,13 +2,14 @@ package sqlcmd
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -36,22 +37,22 @@ most 10,000. On a terminal, hone sql without a query starts an interactive shell
 Example:
    hone sql "select light, count(*) n, avg(correct::int) accuracy from shapes.outcomes group by light order by accuracy"
    hone sql "select light, avg(failed::int) from shapes.judged where campaign = 'loop' and age = 0 and source = 'target' group by light"`,
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, cmd *cli.Command) error {
 			// Without a query, and with a user at a terminal, start the shell.
-			in, ok := c.App.Reader.(*os.File)
-			if ok && c.NArg() == 0 && c.String("output") == cmdutil.OutputTable &&
-				cmdutil.IsTerminal(in) && cmdutil.IsTerminal(c.App.Writer) {
-				return sqlInteractively(c, in)
+			in, ok := cmd.Reader.(*os.File)
+			if ok && cmd.NArg() == 0 && cmd.String("output") == cmdutil.OutputTable &&
+				cmdutil.IsTerminal(in) && cmdutil.IsTerminal(cmd.Writer) {
+				return sqlInteractively(ctx, cmd, in)
 			}
 
-			args, err := cmdutil.Arguments(c, "QUERY")
+			args, err := cmdutil.Arguments(cmd, "QUERY")
 			if err != nil {
 				return err
 			}
 
 			query := args[0]
 			if query == "-" {
-				text, err := cmdutil.ReadDocument(c, "-")
+				text, err := cmdutil.ReadDocument(cmd, "-")
 				if err != nil {
 					return err
 				}
@@ -59,42 +60,43 @@ Example:
 			}
 
 			// The server encodes the streamed formats, so only copy its response.
-			if format := StreamFormats[c.String("output")]; format != "" {
-				rows, err := cmdutil.NewClient(c).SQLRows(c.Context, query, 0, format)
+			if format := StreamFormats[cmd.String("output")]; format != "" {
+				rows, err := cmdutil.NewClient(cmd).SQLRows(ctx, query, 0, format)
 				if err != nil {
 					return err
 				}
 				defer rows.Close()
-				if _, err = io.Copy(c.App.Writer, rows); err != nil {
+				if _, err = io.Copy(cmd.Writer, rows); err != nil {
 					return fmt.Errorf("the result is incomplete: %w", err)
 				}
 				return nil
 			}
 
-			result, err := cmdutil.NewClient(c).SQL(c.Context, query, 0)
+			result, err := cmdutil.NewClient(cmd).SQL(ctx, query, 0)
 			if err != nil {
 				return err
 			}
 
 			if result.Truncated {
-				cmdutil.Notef(c,
+				cmdutil.Notef(cmd,
 					"hone: there are more rows than these %d: aggregate, or get all by --output csv, ndjson, parquet or arrow",
 					len(result.Rows))
 			}
 
-			switch c.String("output") {
+			switch cmd.String("output") {
 			case cmdutil.OutputJSON:
-				return writeObjects(c.App.Writer, &result)
+				return writeObjects(cmd.Writer, &result)
 			case cmdutil.OutputYAML:
 				var objects bytes.Buffer
 				if err := writeObjects(&objects, &result); err != nil {
 					return err
 				}
-				return humanize.WriteYAML(c.App.Writer, json.RawMessage(objects.Bytes()))
+				return humanize.WriteYAML(cmd.Writer, json.RawMessage(objects.Bytes()))
 			}
 
-			writeResult(c.App.Writer, &result)
-			cmdutil.Notef(c, "%s, as of the server's change number %d", cmdutil.CountNoun(len(result.Rows), "row"), result.Sequence)
+			writeResult(cmd.Writer, &result)
+			cmdutil.Notef(cmd, "%s, as of the server's change number %d",
+				cmdutil.CountNoun(len(result.Rows), "row"), result.Sequence)
 			return nil
 		},
 	}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"hone/api"
@@ -21,13 +21,13 @@ import (
 )
 
 // sqlInteractively runs the SQL shell on a terminal.
-func sqlInteractively(c *cli.Context, in *os.File) error {
-	client := cmdutil.NewClient(c)
+func sqlInteractively(ctx context.Context, cmd *cli.Command, in *os.File) error {
+	client := cmdutil.NewClient(cmd)
 	input := &interruptReader{in: in}
 	screen := term.NewTerminal(struct {
 		io.Reader
 		io.Writer
-	}{input, c.App.Writer}, "")
+	}{input, cmd.Writer}, "")
 	history := openSQLHistory()
 	defer history.close()
 
@@ -36,7 +36,7 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 	runQuery := func(query string) (api.Table, error) {
 		// Ctrl-C cancels the query, not the program, so the program's own handler is removed first.
 		signal.Reset(os.Interrupt)
-		ctx, stop := signal.NotifyContext(c.Context, os.Interrupt)
+		ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 		defer stop()
 		t, err := client.SQL(ctx, query, 0)
 		if err != nil && ctx.Err() != nil {
@@ -47,7 +47,7 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 	screen.AutoCompleteCallback = completer(func() []string { return sqlNames(runQuery) })
 
 	shell := &sqlShell{
-		out:   c.App.Writer,
+		out:   cmd.Writer,
 		query: runQuery,
 		readLine: func(prompt string) (string, error) {
 			// The terminal is raw only while a line is edited, so that Ctrl-C raises a signal while a query runs.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -30,16 +30,16 @@ const Formats = "Parquet, CSV or similar, an Excel workbook, NDJSON, JSON or Arr
 
 // ReadOptions returns the table parsing options from the flags, and a function that closes the progress bar shown for
 // large files.
-func ReadOptions(c *cli.Context) (options tablefile.ReadOptions, closeBar func()) {
+func ReadOptions(cmd *cli.Command) (options tablefile.ReadOptions, closeBar func()) {
 	var bar *cmdutil.ProgressBar
 	options = tablefile.ReadOptions{
-		Sheet:   c.String("sheet"),
-		Columns: c.StringSlice("column"),
-		Rename:  c.StringSlice("rename"),
-		Keep:    cmdutil.SplitList(c.String("keep")),
+		Sheet:   cmd.String("sheet"),
+		Columns: cmd.StringSlice("column"),
+		Rename:  cmd.StringSlice("rename"),
+		Keep:    cmdutil.SplitList(cmd.String("keep")),
 		Progress: func(read, size int64) {
 			if bar == nil && size >= largeFileBytes {
-				bar = cmdutil.NewProgressBar(c.App.ErrWriter, "MB read", size>>20)
+				bar = cmdutil.NewProgressBar(cmd.ErrWriter, "MB read", size>>20)
 			}
 			if bar != nil {
 				bar.Set(read >> 20)

@@ -1,11 +1,12 @@
 package tableinput
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -27,12 +28,12 @@ func SelectionFlags() []cli.Flag {
 }
 
 // Selection returns the column selection from the flags.
-func Selection(c *cli.Context) tablefile.Selection {
+func Selection(cmd *cli.Command) tablefile.Selection {
 	return tablefile.Selection{
-		Error:   c.String("error"),
-		Group:   c.String("group"),
-		Factors: cmdutil.SplitList(c.String("factors")),
-		Ignore:  cmdutil.SplitList(c.String("ignore")),
+		Error:   cmd.String("error"),
+		Group:   cmd.String("group"),
+		Factors: cmdutil.SplitList(cmd.String("factors")),
+		Ignore:  cmdutil.SplitList(cmd.String("ignore")),
 	}
 }
 
@@ -54,9 +55,9 @@ func FlagError(err error) error {
 }
 
 // Open opens a table, fails if it has no rows, and prints the reader's notes.
-func Open(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
-	r, closeBar := ReadOptions(c)
-	t, err := tablefile.ReadTable(c.Context, path, c.String("where"), r)
+func Open(ctx context.Context, cmd *cli.Command, path string) (*tablefile.LoadedTable, error) {
+	r, closeBar := ReadOptions(cmd)
+	t, err := tablefile.ReadTable(ctx, path, cmd.String("where"), r)
 	closeBar()
 	if err != nil {
 		return nil, FlagError(err)
@@ -64,14 +65,14 @@ func Open(c *cli.Context, path string) (*tablefile.LoadedTable, error) {
 
 	if t.Rows == 0 {
 		problem := "there are no rows"
-		if c.String("where") != "" {
+		if cmd.String("where") != "" {
 			problem += " for which --where holds"
 		}
 		return nil, errors.Join(fmt.Errorf("%s: %s", path, problem), t.Close())
 	}
 
-	PrintNotes(c.App.ErrWriter, t.File)
-	AnnounceStep(c.App.ErrWriter, t.Rows, "converting columns to factors")
+	PrintNotes(cmd.ErrWriter, t.File)
+	AnnounceStep(cmd.ErrWriter, t.Rows, "converting columns to factors")
 	return t, nil
 }
 

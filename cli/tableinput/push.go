@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -58,7 +58,7 @@ var RowFormats = []string{"ndjson", "arrow", "csv", "parquet"}
 // Push converts the table at path to NDJSON and passes it to post, with a function that shows how many rows have been
 // posted. kind says whether the rows are outcomes, observations or scores.
 func Push(
-	c *cli.Context,
+	ctx context.Context, cmd *cli.Command,
 	space *loop.Space,
 	path string,
 	kind loop.PartKind,
@@ -70,18 +70,18 @@ func Push(
 	}
 	defer os.RemoveAll(dir)
 
-	options, closeBar := ReadOptions(c)
+	options, closeBar := ReadOptions(cmd)
 	defer closeBar()
 
 	// The name's extension tells the reader the format of standard input. localFile replaces the name for a file.
 	options.Name = "stdin"
-	if format := c.String("format"); format != "" {
+	if format := cmd.String("format"); format != "" {
 		options.Name += "." + format
 	}
 
 	// ignoreRest names no column; it sets IgnoreUnmatched below.
-	options.Ignore = slices.DeleteFunc(Ignored(c), func(name string) bool { return name == ignoreRest })
-	path, err = localFile(path, c.App.Reader, dir, &options)
+	options.Ignore = slices.DeleteFunc(Ignored(cmd), func(name string) bool { return name == ignoreRest })
+	path, err = localFile(path, cmd.Reader, dir, &options)
 	if err != nil {
 		return posted, err
 	}
@@ -90,39 +90,39 @@ func Push(
 	columns := tablefile.OutcomeNames{
 		Space:           space,
 		Named:           map[string]string{},
-		IgnoreUnmatched: slices.Contains(Ignored(c), ignoreRest),
+		IgnoreUnmatched: slices.Contains(Ignored(cmd), ignoreRest),
 		Observed:        kind == loop.ObservationParts,
 		Scored:          kind == loop.ScoreParts,
 	}
 	if kind == loop.OutcomeParts {
-		columns.Metrics = taskMetrics(space, c.String("task"))
+		columns.Metrics = taskMetrics(space, cmd.String("task"))
 	}
 
 	for _, column := range loop.PostedColumns(kind) {
 		if column.Set != nil {
-			columns.Named[column.Name] = c.String(columnFlag(column.Name))
+			columns.Named[column.Name] = cmd.String(columnFlag(column.Name))
 		}
 	}
 
-	results, err := evalfile.Read(c.Context, path, evalfile.Options{
+	results, err := evalfile.Read(ctx, path, evalfile.Options{
 		Output:      filepath.Join(dir, "rows.ndjson"),
 		Table:       options,
 		Columns:     columns,
 		Tracker:     tracker.Reader{Command: child.Command},
-		Pattern:     c.String("printed"),
-		GroundTruth: c.String("ground-truth"),
-		SetName:     c.String("eval-set"),
-		EvalSet:     c.String("eval-set"),
-		Classes:     cmdutil.SplitList(c.String("classes")),
+		Pattern:     cmd.String("printed"),
+		GroundTruth: cmd.String("ground-truth"),
+		SetName:     cmd.String("eval-set"),
+		EvalSet:     cmd.String("eval-set"),
+		Classes:     cmdutil.SplitList(cmd.String("classes")),
 
-		SkipsUnlabelled: c.Bool("skip-unlabelled"),
+		SkipsUnlabelled: cmd.Bool("skip-unlabelled"),
 	})
 	if results.Kind != "" && err == nil {
-		fmt.Fprintf(c.App.ErrWriter, "Read %s as %s.\n", results.Name, results.Kind)
+		fmt.Fprintf(cmd.ErrWriter, "Read %s as %s.\n", results.Name, results.Kind)
 	}
-	cmdutil.WriteLines(c.App.ErrWriter, results.Notes) // after an error, they may show that the wrong sheet was read
+	cmdutil.WriteLines(cmd.ErrWriter, results.Notes) // after an error, they may show that the wrong sheet was read
 	for _, warning := range results.Warnings {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: "+humanize.Printable(warning))
+		fmt.Fprintln(cmd.ErrWriter, "Warning: "+humanize.Printable(warning))
 	}
 	if results.IsUnreadable {
 		err = FlagError(err)
@@ -132,7 +132,7 @@ func Push(
 	}
 	defer results.NDJSON.Close()
 
-	progress := cmdutil.NewLazyProgressBar(c.App.ErrWriter, "rows posted", results.Rows)
+	progress := cmdutil.NewLazyProgressBar(cmd.ErrWriter, "rows posted", results.Rows)
 	defer progress.Close()
 	return post(&results.OutcomeTable, progress.Set)
 }
@@ -182,8 +182,8 @@ func taskMetrics(space *loop.Space, name string) []space.Metric {
 const ignoreRest = "*"
 
 // Ignored returns the columns named by --ignore.
-func Ignored(c *cli.Context) []string {
-	return cmdutil.SplitList(strings.Join(c.StringSlice("ignore"), ","))
+func Ignored(cmd *cli.Command) []string {
+	return cmdutil.SplitList(strings.Join(cmd.StringSlice("ignore"), ","))
 }
 
 func save(path string, r io.Reader) error {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/flags"
 	"hone/examples/shapes"
@@ -57,7 +57,7 @@ Examples:
 			flags.OptionalString("data", "spool uncommitted units in `DIR`", "./hone-worker-NAME"),
 			flags.OptionalString("lake", "upload directly to the cluster's lake directory, mounted here at `DIR`",
 				"the leader's path, if it is the same lake"),
-			&cli.Float64Flag{
+			&cli.FloatFlag{
 				Name:  "asset-cache",
 				Value: gpuworker.DefaultAssetCache >> 30, // bytes to GiB
 				Usage: "keep at most `GIB` of assets in --data, and less if the disk has no room",
@@ -77,39 +77,39 @@ Examples:
 }
 
 // run starts the generator programs, and works until the command is interrupted.
-func run(c *cli.Context) (err error) {
-	if c.NArg() > 0 {
-		return usage.Errorf("work takes no arguments, got %q", c.Args().First())
+func run(ctx context.Context, cmd *cli.Command) (err error) {
+	if cmd.NArg() > 0 {
+		return usage.Errorf("work takes no arguments, got %q", cmd.Args().First())
 	}
 
-	startTimeout := c.Duration("start-timeout")
-	unitTimeout := c.Duration("unit-timeout")
-	grace := c.Duration("grace")
+	startTimeout := cmd.Duration("start-timeout")
+	unitTimeout := cmd.Duration("unit-timeout")
+	grace := cmd.Duration("grace")
 	if startTimeout <= 0 || unitTimeout <= 0 || grace <= 0 {
 		return usage.Errorf("--start-timeout, --unit-timeout and --grace must be more than 0s")
 	}
-	cacheGiB := c.Float64("asset-cache")
+	cacheGiB := cmd.Float("asset-cache")
 	if !(cacheGiB >= 0.001 && cacheGiB <= 1<<30) { // also rejects NaN
 		return usage.Errorf("--asset-cache is in GiB, from 0.001 to %d", 1<<30)
 	}
-	if strings.HasPrefix(c.String("lake"), "s3://") {
+	if strings.HasPrefix(cmd.String("lake"), "s3://") {
 		return usage.Errorf("--lake is only for a directory: for a bucket, the leader sends presigned URLs, so omit it")
 	}
 
-	client := flags.Client(c)
+	client := flags.Client(cmd)
 	if err := client.Err(); err != nil {
 		return err
 	}
 
-	dir := cmp.Or(c.String("data"), "hone-worker-"+c.String("name"))
+	dir := cmp.Or(cmd.String("data"), "hone-worker-"+cmd.String("name"))
 
 	// The watcher, if there is one, stops the work when this machine is about to be preempted.
-	watcher, err := preemptionWatcherOf(c)
+	watcher, err := preemptionWatcherOf(cmd)
 	if err != nil {
 		return err
 	}
 
-	pool, err := poolOf(c)
+	pool, err := poolOf(cmd)
 	if err != nil {
 		return err
 	}
@@ -118,20 +118,20 @@ func run(c *cli.Context) (err error) {
 	}
 
 	// Find the GPUs, and start the generator programs on them.
-	machine, err := hardwareOf(c)
+	machine, err := hardwareOf(ctx, cmd)
 	if err != nil {
 		return err
 	}
 
-	log := Logger(c)
-	commands := c.StringSlice("generator-cmd")
+	log := Logger(cmd)
+	commands := cmd.StringSlice("generator-cmd")
 	for _, command := range commands {
-		fmt.Fprintf(c.App.ErrWriter, "starting %s\n", command) // it may load for minutes
+		fmt.Fprintf(cmd.ErrWriter, "starting %s\n", command) // it may load for minutes
 	}
 
 	start := time.Now()
 	var room *program.Room // loads and evicts the processes of several programs
-	mayRunSeveral := len(commands) > 1 || c.IsSet("run-code-of")
+	mayRunSeveral := len(commands) > 1 || cmd.IsSet("run-code-of")
 	if mayRunSeveral && len(machine.cards) > 0 {
 		room = program.NewRoom(machine) // the programs may not fit on a GPU together
 	}
@@ -144,32 +144,32 @@ func run(c *cli.Context) (err error) {
 		Places:       machine,
 		Room:         room,
 		Logger:       log,
-		Credentials:  ProgramCredentials(client, c.StringSlice("pass-env")),
+		Credentials:  ProgramCredentials(client, cmd.StringSlice("pass-env")),
 		StartTimeout: startTimeout,
 		UnitTimeout:  unitTimeout,
 		StopWithin:   grace - grace/20,
 	}
-	generators, stop, err := openGenerators(c.Context, commands, programOptions, c.App.ErrWriter)
+	generators, stop, err := openGenerators(ctx, commands, programOptions, cmd.ErrWriter)
 	if err != nil {
 		return err
 	}
 	defer cleanup.Join(&err, stop)
 
 	if len(generators) > 0 {
-		fmt.Fprintf(c.App.ErrWriter, "loaded within %s\n", time.Since(start).Round(10*time.Millisecond))
-		machine.warnOfOversized(generators, c.App.ErrWriter)
+		fmt.Fprintf(cmd.ErrWriter, "loaded within %s\n", time.Since(start).Round(10*time.Millisecond))
+		machine.warnOfOversized(generators, cmd.ErrWriter)
 	}
 	dir, err = filepath.Abs(dir)
 	if err != nil {
 		return err
 	}
 
-	host, err := openHost(c, dir, int64(cacheGiB*(1<<30)), log)
+	host, err := openHost(cmd, dir, int64(cacheGiB*(1<<30)), log)
 	if err != nil {
 		return err
 	}
 	offers := &codefetch.Worker{
-		Name:    c.String("name"),
+		Name:    cmd.String("name"),
 		Client:  client,
 		Locals:  generators,
 		BuiltIn: []gpuworker.Generator{shapes.Generator{}},
@@ -180,16 +180,16 @@ func run(c *cli.Context) (err error) {
 
 	// Run the agent, which requests units from the server.
 	options := gpuworker.AgentOptions{
-		Server:      flags.Servers(c),
+		Server:      flags.Servers(cmd),
 		Token:       client.Token,
-		Name:        c.String("name"),
+		Name:        cmd.String("name"),
 		Type:        machine.kind,
 		Memory:      machine.maxMemory(),
 		Pool:        pool,
 		Slots:       machine.slots,
 		GPUsPerSlot: machine.perProcess,
 		Dir:         dir,
-		Lake:        c.String("lake"),
+		Lake:        cmd.String("lake"),
 		Logger:      log,
 		AssetCache:  int64(cacheGiB * (1 << 30)),
 		UnitTimeout: unitTimeout,
@@ -203,18 +203,18 @@ func run(c *cli.Context) (err error) {
 		options.UnitTimeout += startTimeout + time.Minute
 	}
 
-	work := func(ctx context.Context) error {
+	work := func(workCtx context.Context) error {
 		options.Generators = offers.Generators()
 		agent, err := gpuworker.NewAgent(options)
 		if err != nil {
 			return err
 		}
 		// Servers omits any password.
-		fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", options.Name, client.Servers)
-		return offers.Run(ctx, c.Context, agent)
+		fmt.Fprintf(cmd.ErrWriter, "worker %s generates samples for %s\n", options.Name, client.Servers)
+		return offers.Run(workCtx, ctx, agent)
 	}
 	if watcher != nil {
-		return watcher.runUnlessPreempted(c.Context, work)
+		return watcher.runUnlessPreempted(ctx, work)
 	}
-	return work(c.Context)
+	return work(ctx)
 }

@@ -1,7 +1,7 @@
 package worker
 
 import (
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/flags"
@@ -22,6 +22,6 @@ func ProgramCredentials(client *api.Client, inherit []string) *program.Credentia
 }
 
 // Credentials returns the [ProgramCredentials] of a command that has --pass-env.
-func Credentials(c *cli.Context) *program.Credentials {
-	return ProgramCredentials(flags.Client(c), c.StringSlice("pass-env"))
+func Credentials(cmd *cli.Command) *program.Credentials {
+	return ProgramCredentials(flags.Client(cmd), cmd.StringSlice("pass-env"))
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/flags"
 	"hone/gpuworker/gpu"
@@ -48,38 +48,38 @@ type hardware struct {
 }
 
 // hardwareOf builds the hardware description from the flags, using the GPUs that --gpus selects.
-func hardwareOf(c *cli.Context) (*hardware, error) {
-	h := &hardware{kind: c.String("type"), slots: c.Int("slots"), perProcess: c.Int("gpus-per-process")}
-	if !c.IsSet("gpus") {
+func hardwareOf(ctx context.Context, cmd *cli.Command) (*hardware, error) {
+	h := &hardware{kind: cmd.String("type"), slots: cmd.Int("slots"), perProcess: cmd.Int("gpus-per-process")}
+	if !cmd.IsSet("gpus") {
 		for _, flag := range []string{"per-gpu", "gpus-per-process"} {
-			if c.IsSet(flag) {
-				return h, usage.Errorf("--%s is for --gpus, as in --gpus all --%[1]s %d", flag, c.Int(flag))
+			if cmd.IsSet(flag) {
+				return h, usage.Errorf("--%s is for --gpus, as in --gpus all --%[1]s %d", flag, cmd.Int(flag))
 			}
 		}
 		return h, nil
 	}
 
-	perGPU := c.Int("per-gpu")
-	if c.IsSet("slots") || perGPU < 1 {
+	perGPU := cmd.Int("per-gpu")
+	if cmd.IsSet("slots") || perGPU < 1 {
 		return h, usage.Errorf(
 			"--gpus makes a slot for each GPU, or --per-gpu N of them (1 or more): leave --slots out")
 	}
 	if h.perProcess < 1 || h.perProcess > wire.MaxGPUsPerSlot {
 		return h, usage.Errorf("--gpus-per-process is from 1 to %d", wire.MaxGPUsPerSlot)
 	}
-	if err := h.selectGPUs(c.Context, c.String("gpus"), c.App.ErrWriter); err != nil {
+	if err := h.selectGPUs(ctx, cmd.String("gpus"), cmd.ErrWriter); err != nil {
 		return h, err
 	}
-	if err := h.groupGPUs(c.App.ErrWriter); err != nil {
+	if err := h.groupGPUs(cmd.ErrWriter); err != nil {
 		return h, err
 	}
 
 	h.slots = perGPU * len(h.Placement)
-	if !c.IsSet("type") {
+	if !cmd.IsSet("type") {
 		h.kind = typeOf(h.cards)
 	}
-	fmt.Fprintf(c.App.ErrWriter, "GPUs: %d x %s; slots: %d\n", len(h.cards), h.kind, h.slots)
-	if h.perProcess > 1 && !c.IsSet("type") { // rates are learned per type
+	fmt.Fprintf(cmd.ErrWriter, "GPUs: %d x %s; slots: %d\n", len(h.cards), h.kind, h.slots)
+	if h.perProcess > 1 && !cmd.IsSet("type") { // rates are learned per type
 		h.kind = humanize.Clip(fmt.Sprintf("%d x %s", h.perProcess, h.kind), maxTypeLength)
 	}
 	return h, nil

@@ -1,28 +1,30 @@
 package worker
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/spec/usage"
 )
 
-// LogFormatFlag returns --log-format. With json, it replaces the app's ErrWriter, so that every line on stderr is a
-// JSON object.
+// LogFormatFlag returns --log-format. With json, it replaces the command's ErrWriter, so that every line on stderr is
+// a JSON object.
 func LogFormatFlag() cli.Flag {
 	return &cli.StringFlag{
 		Name:    "log-format",
 		Value:   "text",
 		Usage:   "write the log as `FORMAT`: text, or json with one object per line",
-		EnvVars: []string{"HONE_LOG_FORMAT"},
-		Action: func(c *cli.Context, format string) error {
+		Sources: cli.EnvVars("HONE_LOG_FORMAT"),
+		Action: func(_ context.Context, cmd *cli.Command, format string) error {
 			switch format {
 			case "text":
 			case "json":
-				c.App.ErrWriter = jsonLines{c.App.ErrWriter}
+				cmd.ErrWriter = jsonLines{cmd.ErrWriter}
+				cmd.Root().ErrWriter = cmd.ErrWriter // for the final error
 			default:
 				return usage.Errorf("--log-format must be text or json, not %s", format)
 			}
@@ -32,15 +34,15 @@ func LogFormatFlag() cli.Flag {
 }
 
 // Logger returns a logger that writes warnings and errors to stderr, and with --verbose also info messages.
-func Logger(c *cli.Context) *slog.Logger {
+func Logger(cmd *cli.Command) *slog.Logger {
 	options := &slog.HandlerOptions{Level: slog.LevelWarn}
-	if c.Bool("verbose") {
+	if cmd.Bool("verbose") {
 		options.Level = slog.LevelInfo
 	}
-	if lines, ok := c.App.ErrWriter.(jsonLines); ok {
+	if lines, ok := cmd.ErrWriter.(jsonLines); ok {
 		return slog.New(slog.NewJSONHandler(lines.out, options))
 	}
-	return slog.New(slog.NewTextHandler(c.App.ErrWriter, options))
+	return slog.New(slog.NewTextHandler(cmd.ErrWriter, options))
 }
 
 // jsonLines turns each message that a command prints into a JSON log record.

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/internal/wait"
 	"hone/spec/usage"
@@ -50,16 +50,16 @@ type preemptionWatcher struct {
 const azureStartup = 150 * time.Second
 
 // preemptionWatcherOf returns the watcher for --preemption-notice, or nil if that flag is not set.
-func preemptionWatcherOf(c *cli.Context) (*preemptionWatcher, error) {
-	if !c.IsSet("preemption-notice") {
+func preemptionWatcherOf(cmd *cli.Command) (*preemptionWatcher, error) {
+	if !cmd.IsSet("preemption-notice") {
 		return nil, nil
 	}
-	endpoint, err := url.Parse(c.String("preemption-notice"))
+	endpoint, err := url.Parse(cmd.String("preemption-notice"))
 	if err != nil || (endpoint.Scheme != "http" && endpoint.Scheme != "https") || endpoint.Host == "" {
 		return nil, usage.Errorf("--preemption-notice is a URL, as in http://HOST/PATH, not %q",
-			c.String("preemption-notice"))
+			cmd.String("preemption-notice"))
 	}
-	return newPreemptionWatcher(endpoint, Logger(c)), nil
+	return newPreemptionWatcher(endpoint, Logger(cmd)), nil
 }
 
 func newPreemptionWatcher(endpoint *url.URL, log *slog.Logger) *preemptionWatcher {

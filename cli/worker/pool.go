@@ -1,7 +1,7 @@
 package worker
 
 import (
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/cli/flags"
 	"hone/internal/invalid"
@@ -22,9 +22,9 @@ func spotFlags() []cli.Flag {
 	}
 }
 
-func poolOf(c *cli.Context) (loop.Pool, error) {
-	pool := loop.Pool{Name: c.String("pool"), Price: c.Float64("price"), Preemptions: c.Float64("preemptions")}
-	if pool.Name == "" && (c.IsSet("price") || c.IsSet("preemptions")) {
+func poolOf(cmd *cli.Command) (loop.Pool, error) {
+	pool := loop.Pool{Name: cmd.String("pool"), Price: cmd.Float("price"), Preemptions: cmd.Float("preemptions")}
+	if pool.Name == "" && (cmd.IsSet("price") || cmd.IsSet("preemptions")) {
 		return pool, usage.Errorf("--price and --preemptions apply to a pool: name it, as in --pool spot")
 	}
 	if problem, ok := invalid.As(pool.Validate()); ok {

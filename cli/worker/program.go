@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/goccy/go-yaml"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api/code"
 	"hone/cli/flags"
@@ -162,8 +162,8 @@ func openGenerators(
 }
 
 // openHost returns nil unless --run-code-of names owners.
-func openHost(c *cli.Context, dir string, cacheBytes int64, log *slog.Logger) (*codefetch.Host, error) {
-	owners := c.StringSlice("run-code-of")
+func openHost(cmd *cli.Command, dir string, cacheBytes int64, log *slog.Logger) (*codefetch.Host, error) {
+	owners := cmd.StringSlice("run-code-of")
 	if len(owners) == 0 {
 		return nil, nil
 	}
@@ -171,9 +171,10 @@ func openHost(c *cli.Context, dir string, cacheBytes int64, log *slog.Logger) (*
 		return nil, usage.Errorf("--run-code-of takes the name of one owner; repeat it for others")
 	}
 
-	client := flags.Client(c)
+	client := flags.Client(cmd)
 	if ProgramCredentials(client, nil).Token == "" {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: the server needs no token, so anyone who can reach it can run commands on this machine.")
+		fmt.Fprintln(cmd.ErrWriter,
+			"Warning: the server needs no token, so anyone who can reach it can run commands on this machine.")
 	}
 	return codefetch.OpenHost(filepath.Join(dir, "code"), owners, client, cacheBytes, log)
 }

@@ -14,7 +14,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/worker"
@@ -25,22 +25,22 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // let a second Ctrl-C kill the process without a graceful shutdown
 	work := worker.Command()
+	work.DisableSliceFlagSeparator = true // a generator's command may contain commas
 	work.Flags = append(work.Flags, &cli.StringFlag{
 		Name:    "server",
 		Usage:   "the server's `URL`; for a cluster, the nodes' URLs, comma-separated",
 		Value:   api.DefaultServer,
-		EnvVars: []string{"HONE_SERVER"},
+		Sources: cli.EnvVars("HONE_SERVER"),
 	})
 
-	app := &cli.App{
-		Name:                      "honeworker",
-		Usage:                     "generate samples for a Hone server",
-		HideHelpCommand:           true,
-		Commands:                  []*cli.Command{work},
-		DisableSliceFlagSeparator: true,
-		ExitErrHandler:            func(*cli.Context, error) {},
+	app := &cli.Command{
+		Name:            "honeworker",
+		Usage:           "generate samples for a Hone server",
+		HideHelpCommand: true,
+		Commands:        []*cli.Command{work},
+		ExitErrHandler:  func(context.Context, *cli.Command, error) {},
 	}
-	err := app.RunContext(ctx, os.Args)
+	err := app.Run(ctx, os.Args)
 	stop()
 
 	if err != nil {

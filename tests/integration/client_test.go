@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	honecli "hone/cli"
@@ -363,11 +363,11 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%s --help: exit code %d, %s", line, code, stdout)
 		}
 
-		for _, sub := range c.Subcommands {
+		for _, sub := range c.Commands {
 			visit(path, sub)
 		}
 
-		if len(c.Subcommands) > 0 {
+		if len(c.Commands) > 0 {
 			return
 		}
 

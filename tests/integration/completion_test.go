@@ -30,7 +30,7 @@ func TestComplete(t *testing.T) {
 		{"work --data ", nil},
 		{"nonsense ", nil},
 	} {
-		got := cli.Complete(app.Commands, strings.Split(c.line, " "))
+		got := cli.Complete(app, strings.Split(c.line, " "))
 		if c.line == "nonsense " {
 			continue // it must not panic; what it offers is no matter
 		}
@@ -39,7 +39,7 @@ func TestComplete(t *testing.T) {
 		}
 	}
 
-	if got := cli.Complete(app.Commands, nil); !slices.Contains(got, "demo") || slices.Contains(got, "words") {
+	if got := cli.Complete(app, nil); !slices.Contains(got, "demo") || slices.Contains(got, "words") {
 		t.Errorf("the commands are %q", got)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	honecli "hone/cli"
@@ -27,7 +27,7 @@ func allCommands() map[string]*cli.Command {
 	walk = func(parent string, level []*cli.Command) {
 		for _, c := range level {
 			all[parent+c.Name] = c
-			walk(parent+c.Name+" ", c.Subcommands)
+			walk(parent+c.Name+" ", c.Commands)
 		}
 	}
 	walk("", honecli.NewApp(nil, io.Discard, io.Discard).Commands)
@@ -43,6 +43,29 @@ func TestWorkerRunIsWork(t *testing.T) {
 		code, _, stderr := hone(t, "", strings.Fields(line)...)
 		if code != cmdutil.ExitUsage || !strings.Contains(stderr, "--grace must be more than 0s") {
 			t.Errorf("hone %s: exit code %d, %q; want a usage error about --grace", line, code, stderr)
+		}
+	}
+}
+
+// Each line has a usage error that shows how its words were parsed.
+func TestParsingOfWords(t *testing.T) {
+	server := newService(t).URL
+	for _, c := range []struct {
+		words []string
+		want  string
+	}{
+		{[]string{"campaign", "prioritize", "c", "-5"}, "there is no flag --5"},
+		{[]string{"version", "--", "-5"}, `got "-5"`},
+		{[]string{"version", " a "}, `got " a "`},
+		{[]string{"version", ""}, `got ""`},
+		{[]string{"version", "--output"}, "flag needs an argument: -output"},
+		{[]string{"serve"}, "there is no flag --server"},
+		{[]string{"work", "--generator-cmd", " a,b "}, `"a,b"`},
+		{[]string{"work", "--grace", "0s", "--log-format", "json"}, `"level":"ERROR","msg":"--start-timeout`},
+	} {
+		code, _, stderr := hone(t, "", append([]string{"--server", server}, c.words...)...)
+		if code != cmdutil.ExitUsage || !strings.Contains(stderr, c.want) {
+			t.Errorf("hone %q: exit code %d, %q; want a usage error with %s", c.words, code, stderr, c.want)
 		}
 	}
 }
@@ -128,7 +151,7 @@ func TestOneDocumentedName(t *testing.T) {
 func TestShortOutputFlag(t *testing.T) {
 	t.Setenv("HONE_SERVER", newService(t).URL)
 	for path, c := range allCommands() {
-		if len(c.Subcommands) > 0 {
+		if len(c.Commands) > 0 {
 			continue
 		}
 

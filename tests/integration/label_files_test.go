@@ -1,8 +1,8 @@
 package integration
 
 import (
+	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,7 +13,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"github.com/xuri/excelize/v2"
 
 	"hone/api"
@@ -46,9 +46,7 @@ func temporaryFile(t *testing.T, name, text string) string {
 // importedLabels returns a file's labels as EXAMPLE=CLASS, with nothing for "none of these", or else its error.
 func importedLabels(t *testing.T, r *api.LabelRequest, file string) string {
 	t.Helper()
-	c := cli.NewContext(&cli.App{ErrWriter: io.Discard}, flag.NewFlagSet("", flag.ContinueOnError), nil)
-	c.Context = t.Context()
-	answers, err := labelcmd.ReadAnswers(c, r, file)
+	answers, err := labelcmd.ReadAnswers(t.Context(), &cli.Command{ErrWriter: io.Discard}, r, file)
 	if err != nil {
 		return err.Error()
 	}
@@ -123,12 +121,14 @@ func TestSheetChoosesTheAnswersOfAWorkbook(t *testing.T) {
 	book.SaveAs(file)
 
 	var answers []labelling.Answer
-	app := &cli.App{Flags: labelcmd.Command().Command("import").Flags, Action: func(c *cli.Context) (err error) {
-		answers, err = labelcmd.ReadAnswers(c, labelRequest(nil, "c"), file)
+	app := &cli.Command{Flags: labelcmd.Command().Command("import").Flags, Action: func(
+		ctx context.Context, cmd *cli.Command,
+	) (err error) {
+		answers, err = labelcmd.ReadAnswers(ctx, cmd, labelRequest(nil, "c"), file)
 		return err
 	}}
 
-	if err := app.Run([]string{"hone", "--sheet", "Answers"}); err != nil || len(answers) != 1 {
+	if err := app.Run(t.Context(), []string{"hone", "--sheet", "Answers"}); err != nil || len(answers) != 1 {
 		t.Errorf("got %v, %v", answers, err)
 	}
 }

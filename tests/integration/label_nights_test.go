@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -10,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/labelcmd"
@@ -36,11 +35,9 @@ func correctedRequest() *api.LabelRequest {
 // overruled describes what an import with --overrule does with a file for correctedRequest.
 func overruled(t *testing.T, file string) string {
 	t.Helper()
-	set := flag.NewFlagSet("", flag.ContinueOnError)
-	set.String("author", "label-studio:1", "")
-	c := cli.NewContext(&cli.App{ErrWriter: io.Discard}, set, nil)
-	c.Context = t.Context()
-	answers, err := labelcmd.ReadAnswers(c, correctedRequest(), file)
+	author := &cli.StringFlag{Name: "author", Value: "label-studio:1"}
+	cmd := &cli.Command{ErrWriter: io.Discard, Flags: []cli.Flag{author}}
+	answers, err := labelcmd.ReadAnswers(t.Context(), cmd, correctedRequest(), file)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,13 +1,14 @@
 package integration
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/labelcmd"
@@ -65,15 +66,15 @@ func TestInvalidRegionsAreRejectedWithTheirTask(t *testing.T) {
 // exportedTasks runs hone label export for a request, and returns its notes.
 func exportedTasks(r *api.LabelRequest, file string, flags ...string) (string, error) {
 	var notes strings.Builder
-	app := &cli.App{
+	app := &cli.Command{
 		ErrWriter: &notes,
 		Flags:     labelcmd.Command().Command("export").Flags,
-		Action: func(c *cli.Context) error {
-			_, err := labelcmd.Export(c, r, file)
+		Action: func(ctx context.Context, cmd *cli.Command) error {
+			_, err := labelcmd.Export(ctx, cmd, r, file)
 			return err
 		},
 	}
-	err := app.Run(append([]string{"hone"}, flags...))
+	err := app.Run(context.Background(), append([]string{"hone"}, flags...))
 	return notes.String(), err
 }
 

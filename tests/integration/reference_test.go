@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	honecli "hone/cli"
 )
@@ -113,7 +113,7 @@ func cliPage() string {
 	for _, g := range honecli.CommandGroups() {
 		fmt.Fprintf(&b, "\n## %s\n", g.Title)
 		for _, c := range g.Commands {
-			writeCommandReference(&b, "###", "hone", honecli.FindCommand(app.Commands, c.Name))
+			writeCommandReference(&b, "###", "hone", app.Command(c.Name))
 		}
 	}
 	return b.String()
@@ -126,7 +126,7 @@ func writeCommandReference(b *strings.Builder, heading, parent string, c *cli.Co
 
 	path := parent + " " + c.Name
 	fmt.Fprintf(b, "\n%s %s\n\n%s.\n", heading, path, markdown(strings.ToUpper(c.Usage[:1])+c.Usage[1:]))
-	if len(c.Subcommands) == 0 {
+	if len(c.Commands) == 0 {
 		fmt.Fprintf(b, "\nUsage: `%s`\n", strings.TrimSpace(path+" [flags] "+c.ArgsUsage))
 	}
 
@@ -135,7 +135,7 @@ func writeCommandReference(b *strings.Builder, heading, parent string, c *cli.Co
 		_, global := honecli.LookupFlag(honecli.CommonFlags(), f.Names()[0])
 		return global || !f.(cli.VisibleFlag).IsVisible()
 	}))
-	for _, sub := range c.Subcommands {
+	for _, sub := range c.Commands {
 		writeCommandReference(b, heading+"#", path, sub)
 	}
 }
@@ -173,10 +173,6 @@ func writeFlagTable(b *strings.Builder, flags []cli.Flag) {
 
 	b.WriteString("\n| flag | description |\n| --- | --- |\n")
 	for _, f := range flags {
-		if b, ok := f.(*cli.BoolFlag); ok {
-			b.DisableDefaultText = true
-		}
-
 		names, description, _ := strings.Cut(f.String(), "\t")
 		names, _, _ = strings.Cut(names, " [ ") // the library repeats the names of a repeatable flag
 		names = strings.Join(slices.DeleteFunc(strings.Split(names, ", "), func(name string) bool {

@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -10,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	honecli "hone/cli"
 	"hone/tests/long"
@@ -33,7 +35,7 @@ func kindOf(f cli.Flag) string {
 		return "strings"
 	case *cli.IntFlag, *cli.Int64Flag, *cli.UintFlag, *cli.Uint64Flag:
 		return "int"
-	case *cli.Float64Flag:
+	case *cli.FloatFlag:
 		return "float"
 	case *cli.DurationFlag:
 		return "duration"
@@ -62,7 +64,7 @@ func offered() (lines []string) {
 		for _, c := range all {
 			here := strings.TrimSpace(path + " " + c.Name)
 			add(here, c.Flags)
-			walk(here, c.Subcommands)
+			walk(here, c.Commands)
 		}
 	}
 
@@ -113,39 +115,40 @@ func TestReleasedFlags(t *testing.T) {
 // stillParses reads the command line `hone COMMAND --NAME VALUE argument` as far as the
 // flag, and runs nothing. Without a name the command need only be there.
 func stillParses(command, name, kind string) error {
-	app := honecli.NewApp(nil, io.Discard, io.Discard)
-	level, flags := app.Commands, app.Flags
+	cmd := honecli.NewApp(nil, io.Discard, io.Discard)
 	for word := range strings.FieldsSeq(command) {
-		c := honecli.FindCommand(level, word)
-		if c == nil {
+		cmd = cmd.Command(word)
+		if cmd == nil {
 			return fmt.Errorf("the command is gone")
 		}
-		level, flags = c.Subcommands, c.Flags
 	}
 
 	if name == "" {
 		return nil
 	}
-	i := slices.IndexFunc(flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
+	i := slices.IndexFunc(cmd.Flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
 	if i < 0 {
 		return fmt.Errorf("--%s is gone", name)
-	}
-
-	set := flag.NewFlagSet(command, flag.ContinueOnError)
-	set.SetOutput(io.Discard)
-	if err := flags[i].Apply(set); err != nil {
-		return err
 	}
 
 	line := []string{"--" + name, values[kind], "argument"}
 	if kind == "bool" {
 		line = slices.Delete(line, 1, 2)
 	}
-	if err := set.Parse(line); err != nil {
+
+	// Before follows the parsing, and precedes the flag's action, which may reject the example's value.
+	errParsed := errors.New("parsed")
+	parser := &cli.Command{
+		Flags:     cmd.Flags[i : i+1],
+		Writer:    io.Discard,
+		ErrWriter: io.Discard,
+		Before:    func(ctx context.Context, _ *cli.Command) (context.Context, error) { return ctx, errParsed },
+	}
+	if err := parser.Run(context.Background(), append([]string{"hone"}, line...)); !errors.Is(err, errParsed) {
 		return fmt.Errorf("--%s took a value like %q, and refuses it: %w", name, values[kind], err)
 	}
-	if set.NArg() != 1 {
-		return fmt.Errorf("--%s takes %d words after it, and took another number", name, len(line)-1-set.NArg())
+	if parser.NArg() != 1 {
+		return fmt.Errorf("--%s takes %d words after it, and took another number", name, len(line)-1-parser.NArg())
 	}
 	return nil
 }

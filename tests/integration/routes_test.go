@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	honecli "hone/cli"
 	"hone/coordinator"
@@ -238,8 +238,8 @@ func TestEveryCommandsRoute(t *testing.T) {
 	walk = func(path string, all []*cli.Command) {
 		for _, c := range all {
 			here := strings.TrimSpace(path + " " + c.Name)
-			if len(c.Subcommands) > 0 {
-				walk(here, c.Subcommands)
+			if len(c.Commands) > 0 {
+				walk(here, c.Commands)
 				continue
 			}
 			commandsThere[here] = true
