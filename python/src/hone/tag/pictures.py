@@ -166,7 +166,8 @@ def _deep_values(content: bytes) -> Any:
 
     # Pillow keeps only the high byte of a colour. With the opposite byte order, it keeps the low byte.
     tile = image.tile[0]
-    image.tile = [(*tile[:3], tile[3].replace("16B", "16L"))]
+    make_tile = getattr(tile, "_make", tuple)  # the Pillow of trdg and SynthTIGER has plain tuples
+    image.tile = [make_tile((*tile[:3], tile[3].replace("16B", "16L")))]
     high = np.asarray(_upright(Image.open(io.BytesIO(content))), np.float64)
     return (256 * high + np.asarray(_upright(image)))[..., :3]
 
