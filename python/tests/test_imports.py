@@ -53,4 +53,5 @@ def test_importing_the_package_loads_only_the_standard_library() -> None:
     environment = {**os.environ, "PYTHONPATH": str(SOURCE)}
     loaded = subprocess.check_output([sys.executable, "-c", program], env=environment, text=True).split()
 
-    assert set(loaded) - {"__mp_main__"} == {"hone"}  # multiprocessing registers __main__ under that name too
+    # multiprocessing registers __main__ under a second name, and Python 3.15 does not list a module of its own.
+    assert set(loaded) - {"__mp_main__", "_missing_stdlib_info"} == {"hone"}
