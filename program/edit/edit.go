@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	yaml "go.yaml.in/yaml/v3"
+	yaml "go.yaml.in/yaml/v4"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	yaml "go.yaml.in/yaml/v3"
+	yaml "go.yaml.in/yaml/v4"
 )
 
 // setYAML replaces a value. All other scalars keep their spelling, because readers disagree on what no or 1e-5 means.
