@@ -45,8 +45,7 @@ def test_rank_zero_serves_for_all_ranks_of_torchrun(binary, tmp_path, monkeypatc
 
 @pytest.mark.parametrize("status", ["completed", "failed"])
 def test_a_polled_job_is_deleted_whatever_its_result(status):
-    pytest.importorskip("transformers")  # whose environment has httpx
-    import httpx
+    httpx = pytest.importorskip("httpx")
 
     requests = []
 

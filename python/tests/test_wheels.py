@@ -63,8 +63,9 @@ def test_the_package_brings_the_program(alone: Path, tmp_path: Path) -> None:
     (wheel,) = tmp_path.glob("*.whl")
     assert not wheel.name.endswith("-any.whl")  # it fits one platform
     ours, theirs = described(wheel), described(alone)
-    for field in ("Name", "Version", "License-Expression", "Requires-Python", "Classifier"):
+    for field in ("Name", "Version", "License-Expression", "Classifier"):
         assert ours.get_all(field) == theirs.get_all(field)
+    assert (ours["Requires-Python"], theirs["Requires-Python"]) == (">=3.14", ">=3.11")
 
     install(wheel, tmp_path / "there")
     (licences,) = (tmp_path / "there").glob("*.dist-info/*/THIRD_PARTY")
