@@ -221,22 +221,29 @@ func toFloat32(half *array.Float16) arrow.Array {
 	return builder.NewArray()
 }
 
-// createTable creates a table from the batches.
+// createTable creates a table from the batches. DuckDB reads them through a view, which it creates in the default
+// database. A database file cannot store that view, so the store's database _views is the default for a moment.
 func (b *batches) createTable(ctx context.Context, conn *sql.Conn, table string) error {
+	if _, err := conn.ExecContext(ctx, "USE _views"); err != nil {
+		return err
+	}
 	var drop func()
 	err := duck.WithArrow(conn, func(handle *duckdb.Arrow) (err error) {
 		drop, err = handle.RegisterView(b, "_arrow")
 		return err
 	})
-	if err != nil {
+	if err == nil {
+		defer drop()
+	}
+	_, resetErr := conn.ExecContext(context.WithoutCancel(ctx), "RESET search_path")
+	if err := errors.Join(err, resetErr); err != nil {
 		return err
 	}
-	defer drop()
 
-	_, err = conn.ExecContext(ctx, "CREATE TABLE "+table+" AS FROM _arrow")
+	_, err = conn.ExecContext(ctx, "CREATE TABLE "+table+" AS FROM _views._arrow")
 	if b.err != nil { // prefer the original error; DuckDB keeps only its text
 		err = b.err
 	}
-	_, dropErr := conn.ExecContext(context.WithoutCancel(ctx), "DROP VIEW _arrow")
+	_, dropErr := conn.ExecContext(context.WithoutCancel(ctx), "DROP VIEW _views._arrow")
 	return errors.Join(err, dropErr)
 }

@@ -57,11 +57,12 @@ func newFileStore(ctx context.Context, path string) (_ *fileStore, err error) {
 		return nil, fmt.Errorf("open DuckDB: %w", err)
 	}
 
-	for _, setting := range []string{
-		"memory_limit = '2GB'",
-		"temp_directory = " + literal(filepath.Join(s.dir, "spill")),
+	for _, statement := range []string{
+		"SET memory_limit = '2GB'",
+		"SET temp_directory = " + literal(filepath.Join(s.dir, "spill")),
+		"ATTACH ':memory:' AS _views", // for batches.createTable
 	} {
-		if err := s.exec(ctx, "SET "+setting); err != nil {
+		if err := s.exec(ctx, statement); err != nil {
 			return nil, fmt.Errorf("set up DuckDB: %w", err)
 		}
 	}
