@@ -2,15 +2,17 @@ package camera
 
 import (
 	"bytes"
-	"compress/zlib"
 	"encoding/binary"
 	"hash/crc32"
 	"image/color"
 	"slices"
 	"sync"
+
+	"github.com/klauspost/compress/zlib"
 )
 
-// compressors holds zlib writers for reuse, since each allocates a megabyte.
+// compressors holds zlib writers for reuse, since each allocates a megabyte. The output of compress/zlib depends on the
+// version of Go, whereas go.mod pins this library (I4).
 var compressors = sync.Pool{New: func() any {
 	writer, _ := zlib.NewWriterLevel(nil, zlib.BestSpeed) // the level is valid
 	return writer
