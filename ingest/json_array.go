@@ -1,7 +1,7 @@
 package ingest
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 )
@@ -10,19 +10,20 @@ import (
 // errTooManyRows, or a *malformedError.
 func decodeList(r io.Reader, b *builder) error {
 	limit := &rowLimitReader{r: r}
-	decoder := json.NewDecoder(limit)
-	if first, err := decoder.Token(); err != nil || first != json.Delim('[') {
+	decoder := jsontext.NewDecoder(limit, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if first, err := decoder.ReadToken(); err != nil || first.Kind() != '[' {
 		return listError(err, "expected a list of rows: [{...}, {...}]")
 	}
 
 	var rows rowDecoder
-	for row := 1; decoder.More(); row++ {
-		var text json.RawMessage
-		err := decoder.Decode(&text)
-		if errors.Is(err, errLongRow) || len(text) > maxLine {
+	for row := 1; decoder.PeekKind() != ']'; row++ {
+		text, err := decoder.ReadValue()
+		switch {
+		case errors.Is(err, errLongRow), len(text) > maxLine:
 			return longRowError(row)
-		}
-		if err != nil {
+		case errors.Is(err, io.ErrUnexpectedEOF):
+			return listError(err, location(row, "")+": the list does not end")
+		case err != nil:
 			return listError(err, location(row, "")+": not JSON")
 		}
 
@@ -32,10 +33,8 @@ func decodeList(r io.Reader, b *builder) error {
 		}
 	}
 
-	if _, err := decoder.Token(); err != nil {
-		return listError(err, "the list does not end")
-	}
-	if _, err := decoder.Token(); err != io.EOF {
+	_, _ = decoder.ReadToken() // PeekKind has seen it
+	if _, err := decoder.ReadToken(); err != io.EOF {
 		return listError(err, "trailing data after the list")
 	}
 	return nil
@@ -43,7 +42,7 @@ func decodeList(r io.Reader, b *builder) error {
 
 // listError returns a *malformedError with the given message, unless err is an I/O error.
 func listError(err error, message string) error {
-	_, syntax := errors.AsType[*json.SyntaxError](err)
+	_, syntax := errors.AsType[*jsontext.SyntacticError](err)
 	if err == nil || syntax || errors.Is(err, errLongRow) || errors.Is(err, io.EOF) ||
 		errors.Is(err, io.ErrUnexpectedEOF) {
 		return malformedf("body", "%s", message)

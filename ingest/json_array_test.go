@@ -28,7 +28,8 @@ func TestList(t *testing.T) {
 
 	for text, says := range map[string]string{
 		`{"example":"a"}`: "expected a list of rows", "": "expected a list of rows", `[{"example":"a","correct":true}`: "the list does not end",
-		`[{"example":"a","correct":true},{"exa`: "row 2: not JSON", `[] []`: "trailing data", `[{"example":"a","correct":1}]`: "row 1",
+		`[{"example":"a","correct":true},{"exa`: "row 2: the list does not end", `[{"example":"a","correct":true},x]`: "row 2: not JSON",
+		`[] []`: "trailing data", `[{"example":"a","correct":1}]`: "row 1",
 	} {
 		_, wrong, err := decode(decodeList, []byte(text))
 		said := ""

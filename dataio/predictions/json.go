@@ -2,7 +2,7 @@ package predictions
 
 import (
 	"bufio"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -25,14 +25,13 @@ const (
 func (s *scanner) scanJSON(text io.Reader) error {
 	buffered := bufio.NewReader(tabletext.ValidJSON(text))
 	isList := s.image == "" && startsList(buffered)
-	decoder := json.NewDecoder(buffered)
+	decoder := jsontext.NewDecoder(buffered, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	if isList {
-		_, _ = decoder.Token() // startsList has seen it
+		_, _ = decoder.ReadToken() // startsList has seen it
 	}
 
-	for !isList || decoder.More() {
-		var raw json.RawMessage
-		err := decoder.Decode(&raw)
+	for !isList || decoder.PeekKind() != ']' {
+		raw, err := decoder.ReadValue()
 		if errors.Is(err, io.EOF) && !isList {
 			return nil
 		}
@@ -49,7 +48,7 @@ func (s *scanner) scanJSON(text io.Reader) error {
 			return err
 		}
 	}
-	_, err := decoder.Token()
+	_, err := decoder.ReadToken()
 	return jsonError(err)
 }
 
@@ -60,11 +59,11 @@ func startsList(text *bufio.Reader) bool {
 }
 
 func jsonError(err error) error {
-	if _, isSyntax := errors.AsType[*json.SyntaxError](err); isSyntax {
-		return fmt.Errorf("it is no valid JSON: %w", err)
-	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("it is cut short")
+	}
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Errorf("it is no valid JSON after %d bytes: %w", syntax.ByteOffset, syntax.Err)
 	}
 	return err
 }
