@@ -100,7 +100,7 @@ func TestFormat(t *testing.T) {
 		"empty picture":  {[]loop.Member{{Ext: "image.png"}, label}, "image.png is not a readable image"},
 		"text":           {[]loop.Member{{Ext: "image.png", Bytes: []byte("GIF89a")}, label}, "image.png is not a readable image"},
 		"cut off":        {[]loop.Member{{Ext: "image.png", Bytes: good[:len(good)-20]}, label}, "image.png is truncated"},
-		"flipped byte":   {[]loop.Member{{Ext: "image.png", Bytes: flip(good, len(good)/2)}, label}, "image.png is not a PNG"},
+		"flipped byte":   {[]loop.Member{{Ext: "image.png", Bytes: flip(good, len(good)-13)}, label}, "image.png is not a PNG"},
 		"bomb":           {[]loop.Member{{Ext: "image.png", Bytes: bomb(t, 65535, 65535)}, label}, "65535 x 65535"},
 		"thin bomb":      {[]loop.Member{{Ext: "image.png", Bytes: bomb(t, 1<<31-1, 1)}, label}, "at most"},
 		"mask is broken": {[]loop.Member{{Ext: "image.png", Bytes: good}, label, {Ext: "mask.png"}}, "mask.png is not a PNG"},

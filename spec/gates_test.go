@@ -24,7 +24,7 @@ func TestParseGates(t *testing.T) {
 		"[a]\nfalse_rejections: 0.5 # ]": "false_rejections: unknown key",
 	} {
 		names, setups, err := ParseGates(list)
-		got := fmt.Sprintf("%v %s", names, setups["a"].Parameters)
+		got := fmt.Sprintf("%v %s", names, string(setups["a"].Parameters))
 		if err != nil && !strings.HasPrefix(err.Error(), want) || err == nil && got != want {
 			t.Errorf("%s:\n got %s, %v\nwant %s", list, got, err, want)
 		}
