@@ -370,7 +370,8 @@ def test_the_setup_names_the_setting_to_change(project, old, new, status, messag
 def test_all_arms_learn_a_generated_folder_from_the_same_number_of_labels(project):
     project.edit("settings.py", "SIDE = 222", "SIDE = 111")
     project.edit("campaign.yaml", "samples: 320", "samples: 200")
-    done = project.run(HF_HUB_OFFLINE="0")  # other test modules set it, but the encoder must be downloaded
+    # Other test modules go offline, but the encoder must be downloaded. httpcore2 rejects a timeout of over 24 days.
+    done = project.run(HF_HUB_OFFLINE="0", HF_HUB_ETAG_TIMEOUT="300")
     assert done.returncode == 0, done.stderr
     assert "A random 30 are the pool and 15 are held out" in done.stderr
     assert "10 labelled examples, for 75 % of the training data" in done.stderr
