@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"image"
-	"image/png"
 	"math"
 	"slices"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/imagefile/fastpng"
+	"hone/media/imagefile/stablepng"
 )
 
 // MaskValue is a pixel of a mask: its index in a palette, its grey level, or else its colour. Black is 0.
@@ -285,9 +285,7 @@ func (p *Plane) PNG() ([]byte, error) {
 		pixels = grey
 	}
 
-	var encoded bytes.Buffer
-	err := png.Encode(&encoded, pixels)
-	return encoded.Bytes(), err
+	return stablepng.Encode(pixels)
 }
 
 // LooksLikeMask reports whether an image consists of a few even areas, as a photograph does not. isSharp is false if it

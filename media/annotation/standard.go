@@ -6,11 +6,11 @@ import (
 	"errors"
 	"image"
 	"image/color"
-	"image/png"
 	"math"
 	"slices"
 
 	"hone/internal/lists"
+	"hone/media/imagefile/stablepng"
 )
 
 // StandardFiles returns the objects of an imported image as boxes.json and, if they have any, keypoints.json and
@@ -118,9 +118,7 @@ func encodeMask(objects []Object, width, height int) ([]byte, error) {
 		}
 	}
 
-	var encoded bytes.Buffer
-	err := png.Encode(&encoded, mask)
-	return encoded.Bytes(), err
+	return stablepng.Encode(mask)
 }
 
 // runLengths returns the counts of a COCO segmentation: a list, or the compressed string of pycocotools.

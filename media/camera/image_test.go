@@ -182,8 +182,7 @@ func TestNoiseAndBlurAreStandardDeviations(t *testing.T) {
 	}
 }
 
-// I4: a worker must produce these bytes on any CPU. A change of the pixels needs a new parameter. A change of the
-// compression needs a row in docs/upgrading.md.
+// I4: a worker of any release, on any CPU, must produce these bytes. A change needs a new parameter.
 func TestBytesAreTheSameOnEveryMachineI4(t *testing.T) {
 	hash := sha256.New()
 	for _, c := range imageTypes {
@@ -197,7 +196,7 @@ func TestBytesAreTheSameOnEveryMachineI4(t *testing.T) {
 		hash.Write(m.Bytes)
 	}
 
-	const want = "d450574a60eee6f466996b00ef53adf3bfbf449c31968b9e786fc90757a70d0f"
+	const want = "9008d5da77ad3070da1e133e79b41b0709635cc40d4df10bcdc4554ce453835a"
 	if got := fmt.Sprintf("%x", hash.Sum(nil)); got != want {
 		t.Errorf("the digest is %s, but was %s", got, want)
 	}

@@ -6,12 +6,12 @@ import (
 	"image/color"
 	"image/draw"
 	"image/jpeg"
-	"image/png"
 	"path"
 	"slices"
 
 	"hone/loop"
 	"hone/media/imagefile"
+	"hone/media/imagefile/stablepng"
 )
 
 // Convert turns an image upright, and gives it the type of an extension, if that is PNG's or JPEG's. A script that reads
@@ -33,13 +33,12 @@ func Convert(file loop.Member, extension string) (loop.Member, error) {
 	}
 	upright := imagefile.Upright(decoded, file.Bytes)
 
-	var out bytes.Buffer
-	if isJPEG(extension) {
-		err = jpeg.Encode(&out, upright, &jpeg.Options{Quality: 95})
-	} else {
-		encoder := png.Encoder{CompressionLevel: png.BestSpeed}
-		err = encoder.Encode(&out, withDepthOf(decoded, upright))
+	if !isJPEG(extension) {
+		encoded, err := stablepng.Encode(withDepthOf(decoded, upright))
+		return loop.Member{Ext: name, Bytes: encoded}, err
 	}
+	var out bytes.Buffer
+	err = jpeg.Encode(&out, upright, &jpeg.Options{Quality: 95})
 	return loop.Member{Ext: name, Bytes: out.Bytes()}, err
 }
 

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"image"
 	"image/jpeg"
-	"image/png"
 	"math/bits"
 
 	"golang.org/x/image/draw"
 
 	"hone/loop"
+	"hone/media/imagefile/stablepng"
 )
 
 const (
@@ -64,17 +64,16 @@ func Reduce(content []byte) (_ loop.Member, usedBits int, _ error) {
 	_, brightest, _ := ValueRange(stored) // 0 for an 8-bit image
 	usedBits = bits.Len(uint(brightest))
 
-	var out bytes.Buffer
 	switch {
 	case isLossy && max(size.X, size.Y) <= 2*reducedSide:
+		var out bytes.Buffer
 		err = jpeg.Encode(&out, Upright(stored, content), &jpeg.Options{Quality: reducedQuality})
 		return loop.Member{Ext: "image.jpg", Bytes: out.Bytes()}, 0, err
 	case file.Format == "png" && isReady && len(content) < 1<<20:
 		return loop.Member{Ext: "image.png", Bytes: content}, usedBits, nil
 	}
-	encoder := png.Encoder{CompressionLevel: png.BestSpeed}
-	err = encoder.Encode(&out, Upright(stored, content))
-	return loop.Member{Ext: "image.png", Bytes: out.Bytes()}, usedBits, err
+	encoded, err := stablepng.Encode(Upright(stored, content))
+	return loop.Member{Ext: "image.png", Bytes: encoded}, usedBits, err
 }
 
 // scaled returns an RGB copy of an image at its ReducedSize. It copies the image even if its size stays the same:

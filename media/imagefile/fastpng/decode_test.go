@@ -133,8 +133,8 @@ func TestPaethEqualsItsDefinition(t *testing.T) {
 		if distance(estimate, corner) < distance(estimate, want) {
 			want = corner
 		}
-		if got := paeth(left, up, corner); got != want {
-			t.Fatalf("paeth(%d, %d, %d) = %d, want %d", left, up, corner, got, want)
+		if got := Paeth(left, up, corner); got != want {
+			t.Fatalf("Paeth(%d, %d, %d) = %d, want %d", left, up, corner, got, want)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func unfilter(filter byte, row, above []byte, pixelBytes int) bool {
 			row[i] += above[i]
 		}
 		for i := range rest {
-			rest[i] += byte(paeth(int(left[i]), int(up[i]), int(corner[i])))
+			rest[i] += byte(Paeth(int(left[i]), int(up[i]), int(corner[i])))
 		}
 	default:
 		return false
@@ -83,8 +83,8 @@ func unfilterPairs(filter byte, row, above []byte) bool {
 	case 4: // Paeth
 		var cornerHigh, cornerLow int
 		for i := 1; i < len(row); i += 2 {
-			high = row[i-1] + byte(paeth(int(high), int(above[i-1]), cornerHigh))
-			low = row[i] + byte(paeth(int(low), int(above[i]), cornerLow))
+			high = row[i-1] + byte(Paeth(int(high), int(above[i-1]), cornerHigh))
+			low = row[i] + byte(Paeth(int(low), int(above[i]), cornerLow))
 			row[i-1] = high
 			row[i] = low
 			cornerHigh = int(above[i-1])
@@ -96,9 +96,9 @@ func unfilterPairs(filter byte, row, above []byte) bool {
 	return true
 }
 
-// paeth returns the neighbour that is nearest to left + up - corner. This form compiles to conditional moves; branches
+// Paeth returns the neighbour that is nearest to left + up - corner. This form compiles to conditional moves; branches
 // would be mispredicted on photographs.
-func paeth(left, up, corner int) int {
+func Paeth(left, up, corner int) int {
 	low := min(left, up)
 	high := max(left, up)
 	threshold := 3*corner - left - up
