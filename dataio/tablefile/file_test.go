@@ -295,6 +295,28 @@ func TestSlipsAmongNumbers(t *testing.T) {
 	}
 }
 
+// DuckDB has no column or field without a name, and no struct without fields.
+func TestJSONKeysThatCannotBeNames(t *testing.T) {
+	r := newReader(t)
+	for row, want := range map[string]string{
+		`{"":"x","light":"low"}`:                  `{"column 1":"x","light":"low"}`,
+		`{"light":"low","":"x"}`:                  `{"column 2":"x","light":"low"}`,
+		`{"light":"low","extra":{}}`:              `{"light":"low","extra":"{}"}`,
+		`{"light":"low","extra":{"":1}}`:          `{"light":"low","extra":"{\"\":1}"}`,
+		`{"light":"low","scores":{"a":1,"A":2}}`:  `{"light":"low","scores":"{\"a\":1,\"A\":2}"}`,
+		`{"light":"low","boxes":[{"":1}],"b":[]}`: `{"light":"low"}`,
+	} {
+		f, err := r.read("a.ndjson", row+"\n"+row+"\n", ReadOptions{})
+		if err != nil {
+			t.Errorf("%s: %v", row, err)
+			continue
+		}
+		if got := r.rows(f, nil); got != want+"\n"+want {
+			t.Errorf("%s: %s, want %s", row, got, want)
+		}
+	}
+}
+
 // Python writes NaN into JSON, in rows and in whole tables.
 func TestJSONWithNaN(t *testing.T) {
 	r := newReader(t)

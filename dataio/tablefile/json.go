@@ -7,11 +7,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"hone/dataio/tabletext"
@@ -85,10 +87,6 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 // RawRowColumn is the column that holds a row of JSON as it was written.
 const RawRowColumn = "_row"
 
-// unknownType matches the types that DuckDB infers for a field that is always null or has mixed types. DuckDB gives the
-// structure as JSON, such as {"a":"NULL","b":["JSON"]}. loadObjects reads such fields as text.
-var unknownType = regexp.MustCompile(`(":\[*)"(NULL|JSON)"`)
-
 // internalErrorParts matches the parts of a DuckDB error that mean nothing to the user, such as the temporary file's
 // name.
 var internalErrorParts = regexp.MustCompile(`Invalid Input Error: | in file "[^"]*"`)
@@ -120,25 +118,26 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 			WithRemedy("with pandas, write df.to_json(..., orient=\"records\", lines=True)")
 	}
 
-	var keys map[string]json.RawMessage
-	_ = json.Unmarshal([]byte(*structure), &keys) // DuckDB wrote it
+	fields := structureFields(jsontext.Value(*structure))
+	if first, second, clash := fields.caseClash(); clash { // DuckDB would give both columns the values of one
+		return invalid.Errorf(name, "the keys %q and %q differ only in case", first, second).
+			WithRemedy("spell them alike, or rename one")
+	}
 
-	spellings := map[string]string{}
-	for _, key := range lists.SortedKeys(keys) {
-		if other, ok := spellings[strings.ToLower(key)]; ok { // DuckDB would give both columns the values of one
-			return invalid.Errorf(name, "the keys %q and %q differ only in case", other, key).
-				WithRemedy("spell them alike, or rename one")
-		}
-		spellings[strings.ToLower(key)] = key
+	var otherColumns string
+	if keepRaw {
+		otherColumns = "json::VARCHAR AS " + ident(RawRowColumn) + ", "
+	}
+	if at := slices.Index(fields.keys(), ""); at >= 0 { // such as the index of pandas, after a conversion from CSV
+		otherColumns += "json ->> '/' AS " + ident(tabletext.UniqueNames(fields.keys())[at]) + ", "
+		fields = slices.Delete(fields, at, at+1)
+	}
+	if len(fields) == 0 {
+		return invalid.Errorf(name, "the rows have no keys, so the columns have no names")
 	}
 
 	f.tables = append(f.tables, part)
 	f.hasRawMarkers = true // missing-value markers, such as NA, are still in the table
-	rawRowSQL := ""
-	if keepRaw {
-		rawRowSQL = "json::VARCHAR AS " + ident(RawRowColumn) + ", "
-	}
-	columns := unknownType.ReplaceAllString(*structure, `$1"VARCHAR"`)
-	err = f.exec(ctx, queries.Text("createFromJSON", part, rawRowSQL, columns, copied))
+	err = f.exec(ctx, queries.Text("createFromJSON", part, otherColumns, fields.structure(), copied))
 	return errors.Join(err, os.Remove(copied))
 }
