@@ -15,8 +15,8 @@ import (
 func TestParseSlice(t *testing.T) {
 	s := smallSpace(t)
 	for text, want := range map[string]loop.Slice{
-		"light=low":                           {{Factor: 0, Level: 0}},
-		" glove = yes &light=day":             {{Factor: 0, Level: 1}, {Factor: 1, Level: 0}},
+		"light=low":               {{Factor: 0, Level: 0}},
+		" glove = yes &light=day": {{Factor: 0, Level: 1}, {Factor: 1, Level: 0}},
 		"light=low ∧ glove=yes ∧ colour=blue": {{Factor: 0, Level: 0}, {Factor: 1, Level: 0}, {Factor: 2, Level: 1}},
 		"colour=blue & glove=yes & light=low": {{Factor: 0, Level: 0}, {Factor: 1, Level: 0}, {Factor: 2, Level: 1}},
 	} {

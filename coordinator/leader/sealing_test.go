@@ -28,9 +28,9 @@ func TestTogether(t *testing.T) {
 		"shares":              {ranks(4, 25, 25, 25, 25), 100, 1, false, 100},
 		"a padded last batch": {ranks(4, 25, 25, 25, 25), 98, 1, false, 98},
 		"a padded last batch of images with 3 objects": {ranks(2, 75, 75), 147, 3, false, 147},
-		"each judged all":                           {ranks(4, 100, 100, 100, 100), 100, 1, false, 100},
-		"more to come":                              {ranks(4, 25, 25, 25), 75, 1, false, RanksPending},
-		"one alone, all there":                      {ranks(4, 100), 100, 1, true, 100},
+		"each judged all":      {ranks(4, 100, 100, 100, 100), 100, 1, false, 100},
+		"more to come":         {ranks(4, 25, 25, 25), 75, 1, false, RanksPending},
+		"one alone, all there": {ranks(4, 100), 100, 1, true, 100},
 		"all there from a job before, one finished": {ranks(4, 25), 100, 1, true, RanksPending},
 		"each numbers its own from 0":               {ranks(4, 25, 25, 25, 25), 60, 1, false, refused},
 	} {

@@ -85,8 +85,8 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 			limit, _ := strconv.Atoi(r.FormValue("limit"))
 			return api.SampleList{Samples: lists.Head(samples.Samples, limit)}
 		},
-		route + "/review":             queue,
-		route + "/review/r1-t0-i0-a0": queue.Items[0],
+		route + "/review":                                        queue,
+		route + "/review/r1-t0-i0-a0":                            queue.Items[0],
 		"GET /v1/samples/" + loop.Digest{}.String() + "/preview": api.SamplePreview{Image: &api.PreviewImage{Width: 640, Height: 480, Bits: 8}},
 	})
 }
