@@ -2,9 +2,11 @@ package shapes
 
 import (
 	"context"
+	"image"
 
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/media/imagefile/stablepng"
 )
 
 // GeneratorName is the generator's name in campaigns.
@@ -62,7 +64,7 @@ func (r *Renderer) Members(codes []loop.Code, seed uint64) ([]loop.Member, error
 		return nil, err
 	}
 
-	image, err := picture.PNG()
+	file, err := picture.PNG()
 	if err != nil {
 		return nil, err
 	}
@@ -70,5 +72,11 @@ func (r *Renderer) Members(codes []loop.Code, seed uint64) ([]loop.Member, error
 	if err != nil {
 		return nil, err
 	}
-	return []loop.Member{{Ext: ImageMember, Bytes: image}, {Ext: LabelMember, Bytes: label}}, nil
+	return []loop.Member{{Ext: ImageMember, Bytes: file}, {Ext: LabelMember, Bytes: label}}, nil
+}
+
+// PNG encodes the image as a grayscale PNG. The generator is deterministic, so the bytes must not depend on the version
+// of Go, as those of image/png do.
+func (p *Picture) PNG() ([]byte, error) {
+	return stablepng.Encode(&image.Gray{Pix: p[:], Stride: Side, Rect: image.Rect(0, 0, Side, Side)})
 }

@@ -7,7 +7,6 @@ import (
 	"image"
 	"image/png"
 	"slices"
-	"sync"
 )
 
 // Side is the width and height of an image, in pixels.
@@ -31,28 +30,6 @@ const (
 // label is the content of label.json.
 type label struct {
 	Class string `json:"class"`
-}
-
-// buffers pools PNG encoder state: allocating it costs ten times as much as encoding a small image.
-type buffers struct{ pool sync.Pool }
-
-func (b *buffers) Get() *png.EncoderBuffer {
-	buffer, _ := b.pool.Get().(*png.EncoderBuffer)
-	return buffer
-}
-
-func (b *buffers) Put(buffer *png.EncoderBuffer) { b.pool.Put(buffer) }
-
-var encoder = png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: &buffers{}}
-
-// PNG encodes the image as a grayscale PNG.
-func (p *Picture) PNG() ([]byte, error) {
-	var b bytes.Buffer
-	err := encoder.Encode(&b, &image.Gray{Pix: p[:], Stride: Side, Rect: image.Rect(0, 0, Side, Side)})
-	if err != nil {
-		return nil, fmt.Errorf("encode image: %w", err)
-	}
-	return b.Bytes(), nil
 }
 
 // ReadPNG decodes an image. It accepts only 8-bit grayscale of the right size.

@@ -9,8 +9,9 @@ import (
 	"image/png"
 	"io"
 	"math"
+	"sync"
 
-	"github.com/klauspost/compress/zlib"
+	"github.com/klauspost/compress/flate"
 
 	"hone/media/imagefile/fastpng"
 )
@@ -25,11 +26,28 @@ const (
 // chunkSize is the usual size of an IDAT chunk.
 const chunkSize = 1 << 15
 
+// bufferPool keeps the state of image/png.
+type bufferPool struct{ pool sync.Pool }
+
+func (b *bufferPool) Get() *png.EncoderBuffer {
+	buffer, _ := b.pool.Get().(*png.EncoderBuffer)
+	return buffer
+}
+
+func (b *bufferPool) Put(buffer *png.EncoderBuffer) { b.pool.Put(buffer) }
+
+// These pools save allocations that cost several times as much as encoding a small image.
+var (
+	encoderBuffers bufferPool
+	decompressors  = sync.Pool{New: func() any { return flate.NewReader(nil) }}
+	chunkBuffers   = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, chunkSize) }}
+)
+
 // Encode returns an image as a PNG file, in the type that image/png would choose.
 func Encode(img image.Image) ([]byte, error) {
 	// Without compression, image/png only lays out the pixels, and the format leaves it no choice.
 	var plain bytes.Buffer
-	encoder := png.Encoder{CompressionLevel: png.NoCompression}
+	encoder := png.Encoder{CompressionLevel: png.NoCompression, BufferPool: &encoderBuffers}
 	if err := encoder.Encode(&plain, img); err != nil {
 		return nil, err
 	}
@@ -44,7 +62,9 @@ func Encode(img image.Image) ([]byte, error) {
 	}
 
 	file := chunkWriter(bytes.Clone(head))
-	chunks := bufio.NewWriterSize(&file, chunkSize)
+	chunks, _ := chunkBuffers.Get().(*bufio.Writer)
+	chunks.Reset(&file)
+	defer chunkBuffers.Put(chunks)
 	compress(rows, func(piece []byte) { _, _ = chunks.Write(piece) }) // a chunkWriter never fails
 	_ = chunks.Flush()
 	return AppendChunk(file, "IEND", nil), nil
@@ -52,24 +72,24 @@ func Encode(img image.Image) ([]byte, error) {
 
 // split returns the part of a file before its first IDAT chunk, and its decompressed rows.
 func split(file []byte) (head, rows []byte, _ error) {
-	var stream []io.Reader
+	stream := make([]byte, 0, len(file))
 	for at := signatureSize; at < len(file); {
 		size := int(binary.BigEndian.Uint32(file[at:]))
 		if string(file[at+4:at+8]) == "IDAT" {
 			if head == nil {
 				head = file[:at]
 			}
-			stream = append(stream, bytes.NewReader(file[at+8:at+8+size]))
+			stream = append(stream, file[at+8:at+8+size]...)
 		}
 		at += 8 + size + crc32.Size
 	}
 
-	reader, err := zlib.NewReader(io.MultiReader(stream...))
-	if err != nil {
-		return nil, nil, err
-	}
+	const zlibHeaderSize = 2
+	reader, _ := decompressors.Get().(io.Reader)
+	defer decompressors.Put(reader)
+	_ = reader.(flate.Resetter).Reset(bytes.NewReader(stream[zlibHeaderSize:]), nil) // it never fails
 	out := bytes.NewBuffer(make([]byte, 0, len(file)+bytes.MinRead))
-	_, err = out.ReadFrom(reader)
+	_, err := out.ReadFrom(reader)
 	return head, out.Bytes(), err
 }
 

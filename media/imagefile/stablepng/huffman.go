@@ -20,7 +20,7 @@ type code []field
 
 // newCode returns the canonical Huffman code for the symbols' counts, with words of at most maxWidth bits.
 func newCode(counts []int, maxWidth int) code {
-	var used []int
+	used := make([]int, 0, len(counts))
 	for number, count := range counts {
 		if count > 0 {
 			used = append(used, number)
@@ -58,9 +58,10 @@ func wordWidths(weights []int, maxWidth int) []uint32 {
 
 	// Each level merges the weights with packages, which are pairs of the previous level's items. A package wins a tie.
 	isPackage := make([][]bool, min(maxWidth, len(weights)-1))
-	var previous []int
+	items, spare := make([]int, 0, 2*len(weights)), make([]int, 0, 2*len(weights))
 	for level := range isPackage {
-		items := make([]int, 0, 2*len(weights))
+		previous := items
+		items, spare = spare[:0], items
 		isPackage[level] = make([]bool, 0, cap(items))
 		for rest := weights; len(rest) > 0 || len(previous) >= 2; {
 			takesPackage := len(previous) >= 2 && (len(rest) == 0 || previous[0]+previous[1] <= rest[0])
@@ -73,7 +74,6 @@ func wordWidths(weights []int, maxWidth int) []uint32 {
 				rest = rest[1:]
 			}
 		}
-		previous = items
 	}
 
 	// The solution has the cheapest items of the last level. A weight costs one bit for each level that contributes it.

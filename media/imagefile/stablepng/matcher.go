@@ -21,16 +21,16 @@ type match struct{ at, length, distance int }
 // matcher finds matches greedily, with one candidate for each hash of four bytes.
 type matcher struct {
 	data []byte
-	// latest has, for each hash, the last position that was looked up, plus 1.
-	latest [1 << hashBits]int
+	// latest has, for each hash, the last position that was looked up, plus 1. Any image that Hone decodes has under 4 GiB.
+	latest [1 << hashBits]uint32
 }
 
 // lookUp records a position, and returns the distance to an earlier occurrence of its four bytes, or 0.
 func (m *matcher) lookUp(at int) (distance int) {
 	word := binary.LittleEndian.Uint32(m.data[at:])
 	slot := &m.latest[word*0x1e35a7bd>>(32-hashBits)]
-	candidate := *slot - 1
-	*slot = at + 1
+	candidate := int(*slot) - 1
+	*slot = uint32(at + 1)
 	if candidate < 0 || at-candidate > maxDistance || binary.LittleEndian.Uint32(m.data[candidate:]) != word {
 		return 0
 	}

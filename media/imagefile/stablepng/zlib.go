@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/adler32"
 	"slices"
+	"sync"
 )
 
 const (
@@ -12,6 +13,8 @@ const (
 	maxTinyBlock     = 16
 	minSearchedBlock = 128
 )
+
+var matchers = sync.Pool{New: func() any { return new(matcher) }}
 
 // Compress returns data as a zlib stream.
 func Compress(data []byte) (stream []byte) {
@@ -22,7 +25,9 @@ func Compress(data []byte) (stream []byte) {
 // compress passes the zlib stream of data to emit. Only the content of a stored block is a piece of over chunkSize.
 func compress(data []byte, emit func(piece []byte)) {
 	w := streamWriter{emit: emit, pending: []byte{0x78, 0x01}} // a window of 32 KiB, and the fastest level
-	m := &matcher{data: data}
+	m, _ := matchers.Get().(*matcher)
+	*m = matcher{data: data}
+	defer matchers.Put(m)
 	var matches []match
 	for start := 0; start < len(data); start += blockSize {
 		end := min(start+blockSize, len(data))
