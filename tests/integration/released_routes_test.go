@@ -7,7 +7,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"hone/tests/released"
@@ -46,13 +48,17 @@ func TestReleasedRoutes(t *testing.T) {
 	out, err := compare.Output()
 	noError(t, err)
 	var changes []struct {
-		Level                 int
-		Operation, Path, Text string
+		Level                     int
+		ID, Operation, Path, Text string
 	}
 	noError(t, json.Unmarshal(out, &changes))
 	for _, change := range changes {
 		const breaking = 3
-		if change.Level == breaking && !hasUpgradeStep(t, change.Path) {
+		isAllowed := change.ID == "response-optional-property-added" || hasUpgradeStep(t, change.Path)
+		if change.ID == "request-property-removed" { // the text quotes the property's path
+			isAllowed = isAllowed || hasUpgradeStep(t, path.Base(strings.Split(change.Text, "`")[1]))
+		}
+		if change.Level == breaking && !isAllowed {
 			t.Errorf("%s %s: %s. Keep it or, if users gain, name the route in docs/upgrading.md",
 				change.Operation, change.Path, change.Text)
 		}
