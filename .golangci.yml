@@ -54,7 +54,7 @@ linters:
     exhaustive:
       default-signifies-exhaustive: true
       # Switches on other modules' enums handle the values that Hone supports, and reject the rest.
-      ignore-enum-types: ^github\.com/
+      ignore-types: ^github\.com/
 
     govet:
       enable-all: true

@@ -126,6 +126,17 @@ func Describe(space *loop.Space, scenario loop.Scenario) Described {
 	return d
 }
 
+// RowsHeader returns the header of a dataset version that has a number of samples, without its rows.
+func (c *Client) RowsHeader(ctx context.Context, name string, version int, samples int64) (RowsHeader, error) {
+	header, rows, err := c.Rows(ctx, name, version, samples) // start after the last row
+	if err != nil {
+		return header, err
+	}
+	for range rows { //nolint:errcheck // there are none; this closes the connection
+	}
+	return header, nil
+}
+
 // Rows streams the rows of a dataset version in order, starting at row from (counted from 0). The sequence ends at
 // the first error. Rows never change, so an interrupted download resumes where it stopped. The caller must iterate
 // over the sequence exactly once: a connection stays open until then.

@@ -63,7 +63,10 @@ func (c *Coordinator) UnjudgedUnits(
 		}
 
 		// The gates reject a malformed bundle, so only a failure to read it is an error.
-		for sample := range api.DecodeSamples(bundle) {
+		for sample, err := range api.DecodeSamples(bundle) {
+			if err != nil {
+				break
+			}
 			recordMatch(s.unit, sample.Digest)
 		}
 		_, err = io.Copy(io.Discard, bundle)

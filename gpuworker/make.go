@@ -168,7 +168,7 @@ func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
 
 	d.close(context.Cause(ctx)) // reject samples emitted from now on
 	select {
-	case <-done:
+	case <-done: //nolint:errcheck // the context's cause says why the call ended
 	case <-time.After(hangTimeout):
 		a.abandon(done)
 	}
@@ -186,7 +186,7 @@ func (a *Agent) abandon(done chan error) {
 	}
 
 	go func() {
-		<-done
+		<-done //nolint:errcheck // the unit has failed already
 		a.mu.Lock()
 		a.abandoned--
 		a.mu.Unlock()

@@ -269,6 +269,7 @@ func (b *builder) setJSONFactor(f int, value jsontext.Value) {
 	case '0':
 		b.setNumber(f, numberOf(value))
 		return
+	default: // an object or a list
 	}
 	b.rejectType(b.factorNames[f], value, `a level's name, a number, "absent" or null`)
 }

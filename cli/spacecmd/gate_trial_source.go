@@ -132,13 +132,9 @@ func datasetSource(ctx context.Context, cmd *cli.Command, name string, version i
 
 	client := cmdutil.NewClient(cmd)
 
-	// Only the header is wanted, which names the space, so ask for the rows after the last.
-	header, rows, err := client.Rows(ctx, dataset.Dataset, dataset.Version, int64(dataset.Samples))
+	header, err := client.RowsHeader(ctx, dataset.Dataset, dataset.Version, int64(dataset.Samples)) // names the space
 	if err != nil {
 		return nil, err
-	}
-
-	for range rows { // there are none; this closes the connection
 	}
 
 	source := &trialSource{dataset: dataset, close: func() {}}

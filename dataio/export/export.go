@@ -506,7 +506,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	d := e.dataset
 	if e.header.Hone == "" { // the header's format tag is unset, so no rows were fetched and the header is missing
 		var err error
-		e.header, err = rowsHeader(ctx, e.client, &d)
+		e.header, err = e.client.RowsHeader(ctx, d.Name, d.Version, d.Samples)
 		if err != nil {
 			return nil, err
 		}

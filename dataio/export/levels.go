@@ -77,7 +77,7 @@ func (e *Export) setOf(row *api.Row) ShardSet {
 
 // checkShardBy rejects a name that is neither a factor nor a derived label of the version.
 func checkShardBy(ctx context.Context, client *api.Client, d *api.Dataset, name string) error {
-	header, err := rowsHeader(ctx, client, d)
+	header, err := client.RowsHeader(ctx, d.Name, d.Version, d.Samples)
 	if err != nil {
 		return err
 	}
@@ -87,16 +87,6 @@ func checkShardBy(ctx context.Context, client *api.Client, d *api.Dataset, name 
 	}
 	return invalid.Errorf("--shard-by", "%q is not a factor or derived label of space %s", name, header.Space).
 		WithRemedy("one of %s", humanize.List(names))
-}
-
-// rowsHeader fetches the header of a version's rows, without the rows.
-func rowsHeader(ctx context.Context, client *api.Client, d *api.Dataset) (api.RowsHeader, error) {
-	header, rows, err := client.Rows(ctx, d.Name, d.Version, d.Samples) // start after the last row
-	if err == nil {
-		for range rows { // closes the response
-		}
-	}
-	return header, err
 }
 
 func factorNames(h *api.RowsHeader) []string {

@@ -94,7 +94,10 @@ func (s *Source) openRecords(
 	// The first record serves as a sample of the table's values. It stays zero if the table is empty. An error
 	// is ignored here, because s.examples yields it again.
 	var first record
-	for first = range records {
+	for r, err := range records {
+		if err == nil {
+			first = r
+		}
 		break
 	}
 

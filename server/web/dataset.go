@@ -66,13 +66,7 @@ func (v *datasetView) load(r *request, name string) error {
 	// Only the manifest's header is needed here, which names the space.
 	header, err := cached(ctx, r, immutable, []any{name, v.Sequence},
 		func(ctx context.Context) (api.RowsHeader, error) {
-			header, rows, err := r.API.Rows(ctx, v.Name, v.Version, v.Samples)
-			if err == nil {
-				for range rows { // closes the stream
-					break
-				}
-			}
-			return header, err
+			return r.API.RowsHeader(ctx, v.Name, v.Version, v.Samples)
 		})
 	if err != nil {
 		return err

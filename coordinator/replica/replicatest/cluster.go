@@ -158,7 +158,7 @@ func (c *Cluster) stopAll() {
 	c.Network.Heal()
 	for name := range c.Members {
 		c.Members[name].End()
-		<-c.Members[name].Done
+		<-c.Members[name].Done //nolint:errcheck // the test is over
 	}
 }
 
