@@ -144,7 +144,7 @@ func costlyBodies(t *testing.T) map[string][]costlyBody {
 		"sign-in application/json": {{name: "no length", content: make([]byte, 8<<10+1), chunked: true, says: "limit is 8 KiB"}},
 		"rows " + api.CSV:          {bomb("a header", "", "a,", longRow), bomb("a header in quotes", `"`, "a\n", longRow)},
 		"rows " + api.NDJSON:       {bomb("a line", `{"example":"`, "a", longRow)},
-		"rows " + api.JSON:         {bomb("a row", `[{"example":"`, "a", longRow), bomb("spaces", "[", " ", "does not end")},
+		"rows " + api.JSON:         {bomb("a row", `[{"example":"`, "a", longRow), bomb("spaces", "[", " ", longRow)},
 		"rows " + api.Arrow:        {bomb("metadata", "\xff\xff\xff\xff\xff\xff\xff\x0f", "\x00", "bytes of metadata")},
 
 		"rows " + api.Parquet:           {bomb("a file", "PAR1", "\x00", tooMuch)},
