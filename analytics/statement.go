@@ -56,13 +56,14 @@ func (t sqlTokens) forbiddenCall() string {
 // hasCopyInWith reports whether a common table expression is a COPY statement. A read-only database rejects the other
 // statements that may stand there, but lets COPY write to its temporary directory.
 func (t sqlTokens) hasCopyInWith() bool {
+	previous := "" // the last token that is no opening parenthesis
 	for i := range t {
-		before := i - 1
-		for t.at(before) == "(" {
-			before--
-		}
-		if t.at(i) == "copy" && before < i-1 && (t.at(before) == "as" || t.at(before) == "materialized") {
+		token := t.at(i)
+		if token == "copy" && t.at(i-1) == "(" && (previous == "as" || previous == "materialized") {
 			return true
+		}
+		if token != "(" {
+			previous = token
 		}
 	}
 	return false
