@@ -90,6 +90,6 @@ func TestBodies(t *testing.T) {
 		if took := time.Since(began); answer.StatusCode != http.StatusRequestTimeout || took != route.IdleTimeout {
 			t.Errorf("a sender who was stopped: %d after %v", answer.StatusCode, took)
 		}
-		time.Sleep(time.Second) // net/http waits before it closes a connection with an unread body
+		synctest.Sleep(time.Second) // net/http waits before it closes a connection with an unread body
 	})
 }
