@@ -27,6 +27,7 @@ const (
 	RuleOverdue     = "overdue"
 	RuleEnded       = "ended"
 	RuleNight       = "night"
+	RuleUnchecked   = "unchecked"
 )
 
 // Attention is something that needs a person.

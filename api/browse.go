@@ -153,6 +153,7 @@ type AccuracyOptions struct {
 	Exam    string `query:"exam" example:"exam.eval" doc:"The evaluation set, or - for the outcomes that each campaign learns from. Default: a set on which both campaigns' newest models were evaluated, held out if possible"`
 
 	PreferReal bool `query:"prefer_real" doc:"Chart only real examples, if a model has results on any. The verdict is not affected"`
+	Latest     bool `query:"latest" doc:"Only the newest point of the whole space, and the control's counterpart. That is much cheaper for a long history"`
 }
 
 // Accuracy has the accuracy of a campaign's model versions, overall and by slice. The exam is the evaluation set on
@@ -233,6 +234,9 @@ func (c *Client) Accuracy(ctx context.Context, campaign string, o AccuracyOption
 	query := o.query("control", o.Control, "exam", o.Exam)
 	if o.PreferReal {
 		query.Set("prefer_real", "true")
+	}
+	if o.Latest {
+		query.Set("latest", "true")
 	}
 	return get[Accuracy](ctx, c, campaignPath(campaign, "accuracy"), query)
 }
