@@ -375,6 +375,9 @@ type componentRow struct {
 	// Signal and WeakClass are NULL if they are empty.
 	Signal    string `json:"signal,omitempty"`
 	WeakClass string `json:"weak_class,omitempty"`
+	// PolicyVersion and Strategy are the canary's for a component of its arm.
+	PolicyVersion int    `json:"policy_version"`
+	Strategy      string `json:"strategy"`
 }
 
 // insertComponents inserts all components of a round in one statement. A campaign that lists its scenarios has
@@ -396,6 +399,7 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 			Block:     spaces.BlockOf(r, &c),
 			Signal:    decide.SignalOf(r, &c),
 		}
+		rows[i].PolicyVersion, rows[i].Strategy = api.DecidedBy(r, &c)
 		if c.Replay {
 			rows[i].Slice = api.ReplayName
 		}
@@ -411,11 +415,12 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 		}
 
 		if reason := c.Reason; reason != nil {
-			rows[i].Rows = &reason.Rows
-			rows[i].Failures = &reason.Failures
-			rows[i].Rate = &reason.Rate
-			rows[i].Lift = &reason.Lift
-			rows[i].Q = &reason.Q
+			figures := api.FiguresOf(reason)
+			rows[i].Rows = figures.Rows
+			rows[i].Failures = figures.Failures
+			rows[i].Rate = figures.Rate
+			rows[i].Lift = figures.Lift
+			rows[i].Q = figures.Q
 			rows[i].Sentence = &reason.Sentence
 			rows[i].WeakClass = reason.Class
 		}

@@ -21,7 +21,7 @@ SELECT
 	rows, failures, rate, lift, q, sentence,
 	map(factors, fixed),
 	map(factors, levels),
-	block, signal, weak_class
+	block, signal, weak_class, policy_version, strategy
 FROM (
 	SELECT unnest(from_json(?::JSON, '[{
 		"split": "VARCHAR",
@@ -41,7 +41,9 @@ FROM (
 		"levels": [["VARCHAR"]],
 		"block": "BIGINT",
 		"signal": "VARCHAR",
-		"weak_class": "VARCHAR"
+		"weak_class": "VARCHAR",
+		"policy_version": "INTEGER",
+		"strategy": "VARCHAR"
 	}]'), recursive := true)
 )
 

@@ -36,9 +36,10 @@ func (l *layout) lineageColumns() []sqlColumn {
 
 	addColumns("samples", samplesTable.columns,
 		"digest", "campaign", "round", "split", "component", "index", "attempt", "committed_at")
+	addColumns("rounds", sharedColumns("rounds"), "space_version", "policy")
+	addColumns("components", sharedColumns("components"), "policy_version", "strategy")
 	addColumns("rounds", sharedColumns("rounds"),
-		"space_version", "policy", "policy_version", "strategy", "settings",
-		"evidence", "evidence_key", "evidence_sequence", "decided_at")
+		"settings", "evidence", "evidence_key", "evidence_sequence", "decided_at")
 
 	// A sample's settings are those of its round, overridden by the rules for its split and slice.
 	settings := lists.Find(columns, func(c *sqlColumn) bool { return c.name == "settings" })

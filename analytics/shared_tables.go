@@ -52,7 +52,7 @@ var sharedTables = append([]sqlTable{
 			campaignSpaceColumn,
 			integerColumn("space_version", "The version of the space that the round was decided under."),
 			varcharColumn("policy", "The policy that turned evidence into the round's mixture."),
-			integerColumn("policy_version", "Its version."),
+			integerColumn("policy_version", "Its stable version. The table components also has a canary's."),
 			varcharColumn("strategy", "The strategy that the policy names."),
 			textMapColumn("settings", "The campaign's generator settings: settings['fidelity']."),
 			{
@@ -86,7 +86,7 @@ var sharedTables = append([]sqlTable{
 			varcharColumn("source",
 				"What an evaluation component is drawn from: target, mixture, probe or pinned; NULL for training."),
 			bigintColumn("rows",
-				"The number of the newest model's outcomes in the slice. This and the next five columns are NULL if no evidence was needed."),
+				"The number of the newest model's outcomes in the slice. This and the next four columns are NULL where the decision did not measure them, as for the base and for unseen_failures."),
 			bigintColumn("failures", "The number of these outcomes that failed."),
 			doubleColumn("rate", "The failure rate that the decision used: smoothed, and including older models."),
 			doubleColumn("lift", "That rate as a multiple of the rate in deployment."),
@@ -104,6 +104,9 @@ var sharedTables = append([]sqlTable{
 				"The signal that caused it, such as weak_classes; for a tilted base, the first signal of the tilt. "+
 					"NULL for an untilted base, for evaluation, and for what a user asked for."),
 			varcharColumn("weak_class", "The weak class that it adds samples of; NULL for other signals."),
+			integerColumn("policy_version",
+				"The version of the round's policy that decided it: the canary's for a component of that arm."),
+			varcharColumn("strategy", "The strategy that this version names."),
 		},
 	},
 	{

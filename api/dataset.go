@@ -39,6 +39,8 @@ type Dataset struct {
 
 	Unweighted bool `json:"unweighted,omitempty" doc:"Whether it has samples of a round with exact values or submitted scenarios. Their importance weight is unknown, and is given as 1"`
 
+	Policy string `json:"policy,omitempty" example:"careful@1, careful@2" doc:"The policy versions that decided its samples, in the order of the rounds. Lists omit it"`
+
 	PresentWeights bool `json:"present_weights,omitempty" doc:"Whether it has training samples of a campaign with weights: present. The route weights then replaces the importance weights of its manifest and rows"`
 }
 

@@ -24,6 +24,7 @@ type Definition struct {
 	Versions int    `json:"versions,omitempty" example:"1" doc:"The number of versions"`
 	Owner    string `json:"owner,omitempty"`
 	Document string `json:"document" doc:"The source text, YAML or JSON, exactly as submitted"`
+	Settings string `json:"settings,omitempty" doc:"For a policy: a YAML document with every setting in effect"`
 	// At is in RFC 3339, UTC.
 	At string `json:"at,omitempty" example:"2026-01-02T15:04:05Z" doc:"When the version was created"`
 	// CameraSpace is set only for a space.

@@ -19,6 +19,8 @@ type PolicyPut struct {
 	Canary    float64      `json:"canary,omitempty" doc:"If the version is a canary: its share of each round of the listed campaigns, starting with their next round"`
 	Ended     int          `json:"ended,omitempty" doc:"The canary version that this request ended"`
 	Campaigns []PolicyUser `json:"campaigns,omitempty" doc:"Running or paused campaigns that use an older version, and keep it until they are switched"`
+	Switched  []PolicyUser `json:"switched,omitempty" doc:"The campaigns that a promotion or a rollback has switched to this version, from their next round on, each with its earlier version"`
+	Finished  int          `json:"finished,omitempty" doc:"The number of campaigns without a round left, which a promotion or a rollback reaches only if they are extended"`
 }
 
 // PolicyUser is a campaign that follows an older version of a policy.
@@ -26,6 +28,7 @@ type PolicyUser struct {
 	Campaign string `json:"campaign" example:"loop"`
 	Version  int    `json:"version" doc:"The policy version that the campaign uses"`
 	Refused  string `json:"refused,omitempty" doc:"Why the campaign could not use the new version, as far as can be checked without its evidence"`
+	Exempt   string `json:"exempt,omitempty" example:"it is an arm of an experiment" doc:"Why a promotion or a rollback leaves the campaign alone"`
 }
 
 // Because is the author of and reason for a policy change, and the version that the change is based on.
@@ -90,6 +93,8 @@ type PolicyVersion struct {
 	Author  string                `json:"author,omitempty" doc:"Who created the version"`
 	Reason  string                `json:"reason,omitempty" doc:"Why it was created"`
 	Changes []decide.PolicyChange `json:"changes,omitempty" doc:"Changes from the previous version. Omitted for the first"`
+
+	Restores int `json:"restores,omitempty" doc:"For a policy's rollback: the version that it restored"`
 }
 
 // PolicyHistory is the response to GET /v1/policies/NAME/history, from the first version. A space has the same.
@@ -133,7 +138,8 @@ func (c *Client) PolicyDiff(ctx context.Context, name string, from, to int) (Pol
 	return get[PolicyDiff](ctx, c, v1Path("policies", name, "diff"), query)
 }
 
-// RollbackPolicy stores the content of an older version as the next version.
+// RollbackPolicy stores the content of an older version as the next version, and switches the campaigns that follow
+// the policy.
 func (c *Client) RollbackPolicy(ctx context.Context, name string, to Rollback) (PolicyEdited, error) {
 	return postJSON[PolicyEdited](ctx, c, v1Path("policies", name, "rollback"), to)
 }
@@ -224,7 +230,8 @@ func (c *Client) PolicyCanary(
 	return get[CanaryComparison](ctx, c, v1Path("policies", name, "canary"), query)
 }
 
-// PromotePolicy stores the content of a policy's canary as its next stable version.
+// PromotePolicy stores the content of a policy's canary as its next stable version, and switches the campaigns that
+// follow the policy.
 func (c *Client) PromotePolicy(ctx context.Context, name string, why Because) (PolicyEdited, error) {
 	return postJSON[PolicyEdited](ctx, c, v1Path("policies", name, "promote"), why)
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -136,7 +137,7 @@ type Twin struct {
 //	base        "everything"    Slice is empty
 //	slice       the slice       Reason, if it is a boost
 //	replay      [ReplayName]    Replay
-//	curriculum  "curriculum"    Over is "curriculum", and Reason is set
+//	curriculum  its Signal      Over is "curriculum", and Reason is set
 //	coverage    "coverage"      Rows
 //	submitted   "submitted"     Positions
 type Component struct {
@@ -153,7 +154,7 @@ type Component struct {
 	Source   string            `json:"source,omitempty" enum:"target,mixture,probe,pinned" doc:"What an evaluation component was drawn from"`
 	Canary   bool              `json:"canary,omitempty" doc:"Whether it belongs to the canary arm"`
 	Accepted float64           `json:"accepted,omitempty" doc:"The exact fraction of draws that satisfy the space's constraints. Omitted if the space has no constraints"`
-	Reason   *spaces.Reason    `json:"reason,omitempty" doc:"The evidence for a boost, with a summary sentence"`
+	Reason   *spaces.Reason    `json:"reason,omitempty" doc:"The evidence for a boost, with a summary sentence. If its support is 0, no outcomes were counted for the component, and the counts and rates are 0"`
 	Signal   string            `json:"signal,omitempty" example:"weak_classes" doc:"The signal that caused it; for a tilted base, the first signal of the tilt"`
 
 	Positions []int `json:"positions,omitempty" doc:"If a job submitted its scenarios: the position in the submission of each sample, by index"`
@@ -220,10 +221,16 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		if c.Replay {
 			out.Name = ReplayName
 		} else if c.Over == spaces.OverCurriculum && c.Reason != nil {
-			out.Name = "curriculum"
+			out.Name = cmp.Or(out.Signal, string(c.Over))
 		} else if len(c.Cover) > 0 {
 			out.Name = "coverage"
 			out.Rows = len(c.Cover)
+		}
+
+		// A part that follows a fitted model stores the rows of that model, but not their failures.
+		if c.Reason != nil && c.Reason.Support == 0 {
+			out.Reason = new(*c.Reason)
+			out.Reason.Rows = 0
 		}
 
 		for _, scenario := range c.Submitted {
@@ -258,6 +265,29 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		Advice:        newAdvice(space, round),
 		Canary:        newCanaryArm(space, round),
 	}
+}
+
+// DecidedBy returns the version and the strategy of the policy that decided one of a round's components: those of the
+// canary, if the component is in its arm. c may be nil.
+func DecidedBy(round *loop.Round, c *spaces.Component) (version int, strategy string) {
+	if c != nil && c.Canary && round.Canary != nil {
+		return round.Canary.PolicyVersion, round.Canary.Strategy
+	}
+	return round.PolicyVersion, round.Strategy
+}
+
+// CurriculumSignal returns the signal whose part follows a round's curriculum or focus, in the first of the rounds that
+// has such a part. A round may be nil.
+func CurriculumSignal(rounds ...*loop.Round) string {
+	for _, round := range rounds {
+		for i := 0; round != nil && i < len(round.Components); i++ {
+			c := &round.Components[i]
+			if signal := decide.SignalOf(round, c); c.Over == spaces.OverCurriculum && signal != "" {
+				return signal
+			}
+		}
+	}
+	return "the steered part"
 }
 
 // newMarginals compares the base with the target, factor by factor.

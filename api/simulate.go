@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"math"
+	"slices"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -62,6 +63,14 @@ type SimulatedRound struct {
 	KL     *float64         `json:"kl,omitempty" doc:"The KL divergence of the candidate's mixture from the current policy's, in nats. Omitted if infinite"`
 	Beyond float64          `json:"beyond" doc:"The fraction of the candidate's samples that the current policy never generates"`
 	Yields []SimulatedYield `json:"yields" doc:"The newest model's estimated failure rate on the samples, for each learn_from entry"`
+
+	Attribution SimulatedAttribution `json:"attribution" doc:"The training samples by signal"`
+}
+
+// SimulatedAttribution has the causes of a round's samples under the current policy (From) and under the candidate (To).
+type SimulatedAttribution struct {
+	From Attribution `json:"from"`
+	To   Attribution `json:"to"`
 }
 
 // SimulatedTotal compares both policies over one round, or over all rounds.
@@ -85,6 +94,9 @@ type SimulatedSlice struct {
 	Seconds *Move             `json:"gpu_seconds,omitempty" doc:"Estimated generator time for those samples. Omitted if unknown"`
 	Money   *Move             `json:"money,omitempty" doc:"The cost of that time"`
 	Samples Move              `json:"samples" doc:"All samples in the slice, from any component"`
+
+	Rows     *int64 `json:"rows,omitempty" doc:"The newest model's outcomes in the slice; in a total, those of the last round that boosts it. Omitted if the decision counted none"`
+	Failures *int64 `json:"failures,omitempty" doc:"The number of these outcomes that failed"`
 }
 
 // SimulatedLevel is a level of a factor.
@@ -145,12 +157,16 @@ func (c *Client) Simulate(ctx context.Context, campaign string, what Simulate) (
 	return postJSON[Simulation](ctx, c, campaignPath(campaign, "simulate"), what)
 }
 
+// RoundPair is a round as the current policy and the candidate decide it.
+type RoundPair struct{ Current, Candidate *loop.Round }
+
 // NewSimulation converts a simulation to its API form. price is the campaign's price of generator time, learned has
-// the model line, task and metric of each of its learn_from entries, and last is the candidate's last round.
+// the model line, task and metric of each of its learn_from entries, and decided has the simulation's rounds.
 // The caller sets Campaign, Candidate, Current, Evidence, Rows, Models and Unpredicted.
 func NewSimulation(
-	space *loop.Space, price loop.Price, simulation *decide.Simulation, learned []loopspace.Learned, last *loop.Round,
+	space *loop.Space, price loop.Price, simulation *decide.Simulation, learned []loopspace.Learned, decided []RoundPair,
 ) (Simulation, error) {
+	last := decided[len(decided)-1].Candidate
 	out := Simulation{
 		Currency: price.Currency,
 		Rounds:   []SimulatedRound{},
@@ -159,12 +175,15 @@ func NewSimulation(
 	}
 
 	for i := range simulation.Rounds {
-		out.Rounds = append(out.Rounds, newSimulatedRound(space, price, &simulation.Rounds[i], learned))
+		out.Rounds = append(out.Rounds, newSimulatedRound(space, price, &simulation.Rounds[i], learned, decided[i]))
 	}
 
 	out.Total = newSimulatedTotal(space, price,
 		simulation.Total(func(r *decide.SimulatedRound) *decide.Profile { return &r.Current }),
 		simulation.Total(func(r *decide.SimulatedRound) *decide.Profile { return &r.Candidate }))
+	for _, pair := range decided {
+		out.Total.addFailures(space, pair)
+	}
 
 	// The coverage of pairs of levels is omitted if the space has too many.
 	candidate, current, ok, err := simulation.Pairs()
@@ -188,12 +207,28 @@ func NewSimulation(
 	return out, nil
 }
 
+// addFailures gives each slice the counts of its reason, as the explanation of the round has them.
+func (t *SimulatedTotal) addFailures(space *loop.Space, pair RoundPair) {
+	for _, c := range slices.Concat(pair.Candidate.Components, pair.Current.Components) {
+		figures := FiguresOf(c.Reason)
+		if figures.Failures == nil || c.Reason.Graded != nil || c.Domain != sample.Train {
+			continue
+		}
+
+		name := space.Describe(c.Slice)
+		if slice := lists.Find(t.Slices, func(s *SimulatedSlice) bool { return s.Name == name }); slice != nil {
+			slice.Rows = figures.Rows
+			slice.Failures = figures.Failures
+		}
+	}
+}
+
 func newMove[T int | uint64 | float64](current, candidate T) Move {
 	return Move{float64(current), float64(candidate)}
 }
 
 func newSimulatedRound(
-	space *loop.Space, price loop.Price, r *decide.SimulatedRound, learned []loopspace.Learned,
+	space *loop.Space, price loop.Price, r *decide.SimulatedRound, learned []loopspace.Learned, pair RoundPair,
 ) SimulatedRound {
 	out := SimulatedRound{
 		Round:          r.Number,
@@ -201,7 +236,12 @@ func newSimulatedRound(
 		Beyond:         r.Beyond,
 		Yields:         []SimulatedYield{},
 		SimulatedTotal: newSimulatedTotal(space, price, r.Current, r.Candidate),
+		Attribution: SimulatedAttribution{
+			From: NewDecision(space, pair.Current).Attribution(),
+			To:   NewDecision(space, pair.Candidate).Attribution(),
+		},
 	}
+	out.addFailures(space, pair)
 
 	// If the candidate generates samples that the current policy never does, the KL divergence is infinite.
 	if r.Beyond == 0 {
@@ -211,8 +251,8 @@ func newSimulatedRound(
 	for _, y := range r.Yields {
 		yield := SimulatedYield{
 			Rows:       y.Rows,
-			To:         newYield(space, y.Candidate),
-			From:       newYield(space, y.Current),
+			To:         newYield(space, y.Candidate, pair.Candidate),
+			From:       newYield(space, y.Current, pair.Current),
 			Difference: y.Above, // how far the candidate's rate is above the current policy's
 		}
 
@@ -232,7 +272,7 @@ func newSimulatedRound(
 }
 
 // newYield converts an estimate to its API form, and names the parts of its mixture. It returns nil for nil.
-func newYield(space *loop.Space, y *decide.Yield) *Yield {
+func newYield(space *loop.Space, y *decide.Yield, round *loop.Round) *Yield {
 	if y == nil {
 		return nil
 	}
@@ -253,7 +293,7 @@ func newYield(space *loop.Space, y *decide.Yield) *Yield {
 		case s.Replay: // the part that replays failures on real examples; unrelated to Simulate.Replay
 			name = ReplayName
 		case s.Over == loopspace.OverCurriculum:
-			name += " (curriculum)"
+			name += " (" + CurriculumSignal(round) + ")"
 		}
 		out.Slices = append(out.Slices, SliceYield{Name: name, Share: s.Share, Rate: s.Rate, Effective: s.Effective})
 	}

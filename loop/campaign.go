@@ -23,7 +23,7 @@ type Campaign struct {
 	Owner string `json:"owner,omitempty" doc:"The person or team responsible, whose budget the campaign counts towards."`
 	Space string `json:"space" required:"true" schema:"pattern: '^[a-zA-Z][a-zA-Z0-9_.-]{0,62}(@[1-9][0-9]*)?$'" doc:"The space to draw from. NAME@VERSION pins a version; otherwise the campaign uses the one that is the latest when it is created."`
 	// Policy names the policy that turns evidence into a mixture. It is empty if Make is set.
-	Policy    string `json:"policy" ref:"name" schema:"default: hone" doc:"The policy that turns evidence into a mixture. The policies hone and uniform are built in. A campaign with make has none."`
+	Policy    string `json:"policy" schema:"minLength: 1, default: hone" doc:"The policy that turns evidence into a mixture: a name, NAME@VERSION, which pins a version, or a file beside this document. The policies hone, uniform, reward and tail are built in. A campaign with make has none."`
 	Generator string `json:"generator" required:"true" schema:"pattern: '^[a-zA-Z][a-zA-Z0-9_.-]{0,62}(@.{1,128})?$'" doc:"The generator that makes the samples, by the name under which workers offer it. NAME@VERSION pins the version: workers with another version get no leases for this campaign."`
 	// GeneratorVersion pins the generator: only workers with that version receive leases. If it is empty, any
 	// version will do.
@@ -95,7 +95,7 @@ type Campaign struct {
 	Decide string `json:"decide" after:"advance" default:"auto" schema:"enum: [auto, propose]" doc:"auto: a round opens as soon as it is decided; propose: it waits for approval."`
 	// A canary is a new version of a policy that is tried on a share of each round. Canaries is empty to take part, or
 	// CanariesNone to opt out, as an arm of an experiment must in order to follow one policy.
-	Canaries     string `json:"canaries,omitempty" schema:"enum: [try, none], default: try" doc:"Whether a canary of the policy gets its share of the campaign's rounds: try or none. The arms of an experiment use none."`
+	Canaries     string `json:"canaries,omitempty" schema:"enum: [try, none], default: try" doc:"Whether a canary of the policy gets its share of the campaign's rounds: try or none. The arms of an experiment use none, and so does by default a campaign that pins a version."`
 	FollowTarget bool   `json:"follow_target,omitempty" default:"false" doc:"Whether each round uses the space's latest target. This applies if the latest version differs from the campaign's only in its target, as after hone space retarget. The usual way is follow_deployment, which needs no command."`
 	// Priority and Deadline affect scheduling only, never the content of the samples.
 	Priority Priority `json:"priority,omitempty" schema:"enum: [low, normal, high], default: normal" doc:"The scheduling priority: workers serve campaigns of higher priority first. hone campaign prioritize changes it."`

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -18,6 +19,9 @@ import (
 
 // defaultPolicy is the policy of a campaign that names none. Servers have it built in.
 const defaultPolicy = "hone"
+
+// pinnedPolicy matches NAME@VERSION.
+var pinnedPolicy = regexp.MustCompile(`^[^@/]+@[1-9][0-9]{0,8}$`)
 
 // campaignDocument declares the keys of a campaign.
 type campaignDocument struct {
@@ -83,6 +87,9 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	// Validate a copy with a placeholder for a missing price, because the server's budget may still supply one.
 	priced := *c
 	priced.Price.GPUHour = cmp.Or(c.Price.GPUHour, 1)
+	if IsPolicyFile(c.Policy) { // the caller replaces it with the name of a stored policy
+		priced.Policy = defaultPolicy
+	}
 	if err := d.validated(func() error { return priced.Validate(d.space) }); err != nil {
 		return loop.Campaign{}, err
 	}
@@ -114,6 +121,10 @@ func toStoredForm(root object, c *loop.Campaign) {
 		c.FollowDeployment = c.SamplesPerRound > 0 && !isPinned
 	}
 	c.Space = humanize.Unversioned(c.Space) // only the lookup needs the version
+	if pinnedPolicy.MatchString(c.Policy) { // the server reads the version with PolicyReference
+		c.Policy = humanize.Unversioned(c.Policy)
+		c.Canaries = cmp.Or(c.Canaries, loop.CanariesNone)
+	}
 	if name, version, _ := strings.Cut(c.Generator, "@"); version != "" {
 		c.Generator = name
 		c.GeneratorVersion = version

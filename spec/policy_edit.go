@@ -309,12 +309,9 @@ func (e *editor) lastLineOfEntry(first int, indent string) int {
 // formatOverride formats an override as a list entry. If quoted is set, all keys and strings are in quotes, as JSON
 // requires.
 func formatOverride(o *space.Override, list string, quoted bool) string {
-	// A string such as true or 12 needs quotes too, or it would not be read as text.
-	scalar := func(s string) string {
-		if !quoted && plainScalar.MatchString(s) && scalarKind(s) == text {
-			return s
-		}
-		return jsonString(s)
+	scalar := formatText
+	if quoted {
+		scalar = jsonString
 	}
 	where := lists.Map(lists.SortedKeys(o.Slice), func(factor string) string {
 		return scalar(factor) + ": " + scalar(o.Slice[factor])

@@ -15,6 +15,9 @@ import (
 	"hone/cli/deletecmd"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/spec"
+	"hone/spec/specfile"
+	"hone/spec/usage"
 	"hone/verdicts"
 )
 
@@ -36,6 +39,9 @@ Example:
 				Flags: []cli.Flag{ForceFlag()},
 				Action: cmdutil.OneArg("FILE", func(ctx context.Context, cmd *cli.Command, path string) error {
 					text, err := cmdutil.ReadDocument(cmd, path)
+					if err == nil {
+						text, err = withStoredPolicy(ctx, cmd, path, text)
+					}
 					if err != nil {
 						return err
 					}
@@ -100,6 +106,26 @@ Example:
 			watchCampaignCommand(),
 			deletecmd.CampaignCommand(),
 		},
+	}
+}
+
+// parseCampaign parses the campaign's document at path against its space on the server.
+func parseCampaign(ctx context.Context, cmd *cli.Command, path string, document []byte) (loop.Campaign, error) {
+	campaign, err := spec.ParseCampaign(document, spaceLookup(ctx, cmd))
+	if err != nil {
+		return campaign, specfile.WithPath(path, err)
+	}
+	return campaign, nil
+}
+
+// spaceLookup returns the function with which [spec.ParseCampaign] fetches a space from the server.
+func spaceLookup(ctx context.Context, cmd *cli.Command) func(string) (*loop.Space, error) {
+	return func(space string) (*loop.Space, error) {
+		name, version, err := usage.ParseVersioned(space)
+		if err != nil {
+			return nil, err
+		}
+		return cmdutil.FetchSpace(ctx, cmd, cmdutil.NewClient(cmd), name, version)
 	}
 }
 

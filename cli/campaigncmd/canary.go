@@ -26,7 +26,7 @@ func writeCanaryPut(w io.Writer, put *api.PolicyPut) {
 			follower.Campaign, put.Name, follower.Version, humanize.Percent(put.Canary))
 	}
 	if len(put.Campaigns) == 0 {
-		fmt.Fprintf(w, "no campaign that follows %s has rounds left, so the canary is not in use yet\n", put.Name)
+		fmt.Fprintf(w, "no campaign that tries the canaries of %s has rounds left, so the canary is not in use yet\n", put.Name)
 	}
 	fmt.Fprintf(w,
 		"compare: hone policy canary %[1]s; then: hone policy promote %[1]s, or hone policy withdraw %[1]s\n", put.Name)
@@ -36,22 +36,25 @@ func policyCanaryCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "canary",
 		Usage:     "compare a canary with the stable version of its policy",
-		ArgsUsage: "NAME[@VERSION]",
+		ArgsUsage: "POLICY",
 		Description: `hone policy put --canary 10% starts a canary: campaigns that use the policy then decide that share
 of each round with the canary, and the rest with their current version. For each campaign, this
 command compares the two arms by sample count, gate rejections, cost per sample, the slices that
 only one arm boosts, and the models' failure rate on each arm's evaluation samples.
 
 Both arms train the same model, so the comparison cannot show which arm improved it; use hone
-experiment create for that. VERSION defaults to the latest canary that a campaign tried.
+experiment create for that. POLICY is NAME@VERSION, or a name or a file for the latest canary that a
+campaign tried.
 
 Examples:
    hone policy canary careful
    hone policy canary careful@5 --campaign loop`,
 		Flags: []cli.Flag{flags.OptionalString("campaign", "show only this `CAMPAIGN`", "all")},
-		Action: cmdutil.OnVersioned("NAME", func(
-			ctx context.Context, cmd *cli.Command, name string, version int,
-		) error {
+		Action: cmdutil.OneArg("POLICY", func(ctx context.Context, cmd *cli.Command, reference string) error {
+			name, version, err := policyName(ctx, cmd, reference)
+			if err != nil {
+				return err
+			}
 			out, err := cmdutil.NewClient(cmd).PolicyCanary(ctx, name, version, cmd.String("campaign"))
 			return cmdutil.ShowResult(cmd, out, err, writeComparison)
 		}),
@@ -59,35 +62,38 @@ Examples:
 }
 
 func policyPromoteCommand() *cli.Command {
-	return endCanaryCommand("promote", "promote a policy's canary to the stable version",
-		"The canary's content becomes the next version. Campaigns switch to it only through hone campaign policy.",
+	return endCanaryCommand("promote", "make a policy's canary the stable version, also in the campaigns that follow it",
+		"The canary's content becomes the next version. "+policyHelp+"\n"+followersHelp,
 		"its samples fail more, at the same price",
-		(*api.Client).PromotePolicy)
+		policyVersion, (*api.Client).PromotePolicy)
 }
 
 func policyWithdrawCommand() *cli.Command {
 	return endCanaryCommand("withdraw", "end a policy's canary",
-		"The stable version's content becomes the next version. Decided rounds and their samples are unchanged.",
+		"The stable version's content becomes the next version. Decided rounds and their samples are unchanged.\n"+
+			policyHelp,
 		"the gate rejects half of its samples",
-		(*api.Client).WithdrawPolicy)
+		policyName, (*api.Client).WithdrawPolicy)
 }
 
-// endCanaryCommand returns the promote or withdraw command, which calls end. reason is for the help's example.
+// endCanaryCommand returns the promote or withdraw command, which calls end. reason is for the help's example,
+// and find is as in editedPolicy.
 func endCanaryCommand(
 	verb, usage, description, reason string,
+	find func(context.Context, *cli.Command, string) (string, int, error),
 	end func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error),
 ) *cli.Command {
 	return &cli.Command{
 		Name:      verb,
 		Usage:     usage,
-		ArgsUsage: "NAME",
+		ArgsUsage: "POLICY",
 		Description: fmt.Sprintf(`%s
 
 Example:
    hone policy %s careful --reason %q`, description, verb, reason),
 		Flags: editFlags("policy"),
-		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
-			why, err := readEditFlags(cmd)
+		Action: cmdutil.OneArg("POLICY", func(ctx context.Context, cmd *cli.Command, reference string) error {
+			name, why, err := editedPolicy(ctx, cmd, reference, find)
 			if err != nil {
 				return err
 			}

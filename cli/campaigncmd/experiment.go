@@ -19,7 +19,6 @@ import (
 	"hone/loop/arms"
 	"hone/loop/sample"
 	"hone/spec"
-	"hone/spec/specfile"
 	"hone/spec/usage"
 	"hone/verdicts"
 )
@@ -42,7 +41,7 @@ func ExperimentCommand() *cli.Command {
 				ArgsUsage: "FILE|-",
 				Flags: []cli.Flag{
 					flags.Strings("arm",
-						"add an arm as `ARM=POLICY`, where POLICY is a policy name or a file to submit; repeatable"),
+						"add an arm as `ARM=POLICY`, where POLICY is a file, a name or NAME@VERSION; repeatable"),
 					flags.Strings("set",
 						"give an arm's training samples a generator setting, as `ARM:NAME=VALUE`; repeatable"),
 					flags.Strings("where", "limit an arm's --set to a slice, as `ARM:SLICE`; repeatable"),
@@ -56,8 +55,9 @@ func ExperimentCommand() *cli.Command {
 FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
 evaluation set NAME.ARM.eval and model lines (line L in FILE becomes L.ARM). All arms share the
 budget, rounds, seed and evaluation settings, so only the arm's change and chance set them apart. An arm
-that only --set or --hold names keeps the control's policy. No arm tries a canary. Further seeds
-are named NAME-seed2.ARM, with the line L-seed2.ARM, and so on. Repeating the command has no effect.
+that only --set or --hold names keeps the control's policy. A file that differs from the stored
+policy of its name is stored under another name. No canary, promotion or rollback changes an arm. Further
+seeds are named NAME-seed2.ARM, with the line L-seed2.ARM, and so on. Repeating the command has no effect.
 
 Examples:
    hone experiment create campaign.yaml --arm hone=hone --arm bolder=bolder.yaml
@@ -119,7 +119,6 @@ type plannedArm struct {
 	spec.Arm
 	spec.Variation
 	base             loop.Campaign // with the seed and the model lines of the arm's repetition
-	policyDocument   []byte        // nil if the policy is given by name
 	campaignDocument []byte
 }
 
@@ -139,17 +138,9 @@ func createExperiment(ctx context.Context, cmd *cli.Command, path string) error 
 		return err
 	}
 
-	client := cmdutil.NewClient(cmd)
-	lookup := func(space string) (*loop.Space, error) {
-		name, version, err := usage.ParseVersioned(space)
-		if err != nil {
-			return nil, err
-		}
-		return cmdutil.FetchSpace(ctx, cmd, client, name, version)
-	}
-	base, err := spec.ParseCampaign(text, lookup)
+	base, err := parseCampaign(ctx, cmd, path, text)
 	if err != nil {
-		return specfile.WithPath(path, err)
+		return err
 	}
 	if base.SamplesPerRound > 0 {
 		return fmt.Errorf("%s: an experiment needs a last round: replace samples_per_round with samples and rounds", path)
@@ -159,12 +150,17 @@ func createExperiment(ctx context.Context, cmd *cli.Command, path string) error 
 			"%s: the campaign generates a fixed list of samples and uses no policy, so there is nothing to compare", path)
 	}
 
-	arms, err := planArms(cmd, &base)
+	arms, err := planArms(cmd, &base, policyOfCampaign(path, text))
 	if err != nil {
 		return err
 	}
 	arms, err = varyArms(cmd, arms)
 	if err != nil {
+		return err
+	}
+
+	store := policyStore{cmd: cmd, user: arms[0].Experiment, owner: base.Owner}
+	if err := choosePolicies(ctx, cmd, arms, &store); err != nil {
 		return err
 	}
 
@@ -190,25 +186,19 @@ func createExperiment(ctx context.Context, cmd *cli.Command, path string) error 
 		if err != nil {
 			return err
 		}
-		_, err = spec.ParseCampaign(arm.campaignDocument, lookup)
-		if err == nil && arm.policyDocument == nil { // a policy that is given by name must exist on the server
-			_, err = client.ShowPolicy(ctx, arm.Policy, 0)
-		}
-		if err != nil {
+		if _, err := spec.ParseCampaign(arm.campaignDocument, spaceLookup(ctx, cmd)); err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
+	}
+	if err := store.put(ctx); err != nil {
+		return err
 	}
 
 	// Only the server knows which settings the workers offer, so it may reject an arm. The control is created last, so
 	// that it never runs alone.
+	client := cmdutil.NewClient(cmd)
 	created := make([]api.Put, len(arms))
 	for i, arm := range slices.Backward(arms) {
-		if arm.policyDocument != nil {
-			because := api.Because{Author: cmdutil.AuditInfo(cmd).Author}
-			if _, err := client.PutPolicy(ctx, arm.policyDocument, because); err != nil {
-				return fmt.Errorf("arm %s: %w", arm.Name, err)
-			}
-		}
 		created[i], err = client.CreateCampaign(ctx, arm.campaignDocument)
 		if err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
@@ -253,14 +243,14 @@ func writeCreatedArms(w io.Writer, base *loop.Campaign, arms []plannedArm, creat
 	fmt.Fprintf(w, "\nCompare them: hone experiment show %s\n", arms[0].Experiment)
 }
 
-// planArms reads --arm; the control comes first.
-func planArms(cmd *cli.Command, base *loop.Campaign) ([]plannedArm, error) {
+// planArms reads --arm. The control comes first, with the reference controlPolicy.
+func planArms(cmd *cli.Command, base *loop.Campaign, controlPolicy string) ([]plannedArm, error) {
 	name := base.Name
 	if cmd.IsSet("name") {
 		name = cmd.String("name")
 	}
 
-	arms := []plannedArm{{Arm: spec.Arm{Experiment: name, Name: controlArm, Policy: base.Policy}}}
+	arms := []plannedArm{{Arm: spec.Arm{Experiment: name, Name: controlArm, Policy: controlPolicy}}}
 	for _, flag := range cmd.StringSlice("arm") {
 		arm, policy, ok := strings.Cut(flag, "=")
 		switch {
@@ -273,16 +263,7 @@ func planArms(cmd *cli.Command, base *loop.Campaign) ([]plannedArm, error) {
 				arm, controlArm)
 		}
 
-		planned := plannedArm{Arm: spec.Arm{Experiment: name, Name: arm, Policy: policy}}
-		if hasDocumentExtension(policy) {
-			parsed, err := readPolicy(cmd, policy)
-			if err != nil {
-				return nil, err
-			}
-			planned.policyDocument = []byte(parsed.text)
-			planned.Policy = parsed.Name
-		}
-		arms = append(arms, planned)
+		arms = append(arms, plannedArm{Arm: spec.Arm{Experiment: name, Name: arm, Policy: policy}})
 	}
 
 	return arms, nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"hone/api"
@@ -93,41 +92,10 @@ func explain(w io.Writer, r *api.Round) {
 			100*decision.Effective)
 	}
 
-	writeSignals(w, decision)
+	writeAttribution(w, "", decision.Attribution())
 	writeBoosts(w, decision)
 	writeOtherComponents(w, decision)
 	writeDetails(w, decision)
-}
-
-// writeSignals names the signals that steered a round, and those for which its notes say why they did not.
-func writeSignals(w io.Writer, d *api.Decision) {
-	samples := map[string]uint64{}
-	for _, component := range d.Components {
-		samples[component.Signal] += component.Quota
-	}
-	var tilting []*decide.Signal
-	if d.Tilt != nil {
-		tilting = lists.Map(d.Tilt.Models, decide.TiltSignal)
-	}
-
-	var steering, obstructed []string
-	for _, signal := range decide.Signals {
-		switch {
-		case slices.Contains(tilting, signal):
-			steering = append(steering, signal.Name+" (the tilt)")
-		case samples[signal.Name] > 0:
-			steering = append(steering, signal.Name+" ("+humanize.Count(samples[signal.Name], "sample")+")")
-		case len(signal.ObstaclesAmong(d.CodedNotes)) > 0:
-			obstructed = append(obstructed, signal.Name)
-		}
-	}
-
-	if len(steering) > 0 {
-		cmdutil.Paragraphf(w, "", "Steered by %s.", humanize.List(steering))
-	}
-	if len(obstructed) > 0 {
-		cmdutil.Paragraphf(w, "", "Not steered by %s: the notes say why.", humanize.List(obstructed))
-	}
 }
 
 // writeBoosts prints each boosted slice with its share and reason. A boost is a training component that has a slice.
@@ -250,7 +218,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var baseShare float64
 	var baseQuota, evaluationQuota, replayQuota, curriculumQuota, submittedQuota uint64
 	var coverage, replay, curriculum *space.Reason
-	var curriculumSignal string
+	var curriculumSignal, replaySignal string
 
 	// A source is a phrase that says where evaluation samples come from. sources keeps the order of the components.
 	var sources []string
@@ -264,6 +232,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 			submittedQuota += component.Quota
 		case component.Replay && isTraining:
 			replay = component.Reason
+			replaySignal = component.Signal
 			replayQuota += component.Quota
 		case component.Rows > 0 && isTraining:
 			coverage = component.Reason
@@ -305,7 +274,8 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 			curriculumSignal, humanize.Count(curriculumQuota, "sample"), curriculum.Sentence))
 	}
 	if replay != nil {
-		cmdutil.NewParagraph(w, fmt.Sprintf("Replay, %s: %s", humanize.Count(replayQuota, "sample"), replay.Sentence))
+		cmdutil.NewParagraph(w, fmt.Sprintf("Signal %s, %s: %s",
+			replaySignal, humanize.Count(replayQuota, "sample"), replay.Sentence))
 	}
 	if coverage != nil {
 		cmdutil.NewParagraph(w, "Coverage: "+coverage.Sentence)

@@ -26,9 +26,10 @@ func expiresFlag() cli.Flag {
 	return flags.OptionalString("expires", "the last `DAY` on which it applies, as YYYY-MM-DD in UTC", "never")
 }
 
-const editHelp = "The command edits the policy document, keeping its comments and order, and creates the next version.\n\n"
+const editHelp = "The command edits the stored document, keeping its comments and order, and creates the next version.\n" +
+	"POLICY is a name, NAME@VERSION of the latest version, or a file that has the name; the file is not changed.\n\n"
 
-// sliceAction returns the action of a command that edits the slice --where in the policy NAME. The action checks that
+// sliceAction returns the action of a command that edits the slice --where in POLICY. The action checks that
 // --where and the required flags are set, and prints the result of edit.
 func sliceAction(
 	edit func(
@@ -36,7 +37,7 @@ func sliceAction(
 	) (api.PolicyEdited, error),
 	required ...string,
 ) cli.ActionFunc {
-	return cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, policy string) error {
+	return cmdutil.OneArg("POLICY", func(ctx context.Context, cmd *cli.Command, reference string) error {
 		if err := cmdutil.RequireFlags(cmd, append([]string{"where"}, required...)...); err != nil {
 			return err
 		}
@@ -52,7 +53,7 @@ func sliceAction(
 			}
 		}
 
-		reason, err := readEditFlags(cmd)
+		policy, reason, err := editedPolicy(ctx, cmd, reference, policyName)
 		if err != nil {
 			return err
 		}
@@ -77,7 +78,7 @@ func pinCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "pin",
 		Usage:     "fix a slice's share of every training mixture, regardless of the evidence",
-		ArgsUsage: "NAME",
+		ArgsUsage: "POLICY",
 		Description: `The slice gets its own component with this share; other components can still draw from the slice.
 Pinning a slice again updates its share.
 ` + editHelp + `Example:
@@ -105,7 +106,7 @@ func unpinCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "unpin",
 		Usage:     "remove a pin, so that the evidence determines the slice's share again",
-		ArgsUsage: "NAME",
+		ArgsUsage: "POLICY",
 		Description: "The slice gives up its pinned share gradually, over the next rounds.\n" + editHelp +
 			"Example:\n   hone policy unpin careful --where 'light=low & scale=near'",
 		Flags:  sliceFlags(),
@@ -117,7 +118,7 @@ func banCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "ban",
 		Usage:     "exclude a slice and its sub-slices from boosting and probing",
-		ArgsUsage: "NAME",
+		ArgsUsage: "POLICY",
 		Description: `The base component still draws from the slice, and its rows still count as evidence.
 ` + editHelp + `Example:
    hone policy ban careful --where background=metal --reason "the renderer is broken there"`,
@@ -139,7 +140,7 @@ func unbanCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "unban",
 		Usage:       "remove a ban",
-		ArgsUsage:   "NAME",
+		ArgsUsage:   "POLICY",
 		Description: editHelp + "Example:\n   hone policy unban careful --where background=metal",
 		Flags:       sliceFlags(),
 		Action:      releaseAction((*api.Client).UnbanSlice),
@@ -151,17 +152,19 @@ func adoptCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "policy",
 		Usage:     "switch a campaign to a policy version from its next round on",
-		ArgsUsage: "NAME POLICY[@VERSION]",
-		Description: `VERSION defaults to the latest. Decided rounds keep their policy. The command fails if the policy
-cannot decide the campaign's next round. Repeating it has no effect.
+		ArgsUsage: "NAME POLICY",
+		Description: policyHelp + ` A name means the stable version. A file that differs from
+the stored policy of its name is stored under another name, so other campaigns are not affected.
+Decided rounds keep their policy. The command fails if the policy cannot decide the campaign's next
+round. Repeating it has no effect.
 
 Example:
    hone campaign policy loop careful@4 --reason "more exploration"`,
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.TwoArgs("NAME", "POLICY", func(
-			ctx context.Context, cmd *cli.Command, name, versioned string,
+			ctx context.Context, cmd *cli.Command, name, reference string,
 		) error {
-			policy, version, err := usage.ParseVersioned(versioned)
+			policy, version, err := adoptablePolicy(ctx, cmd, name, reference)
 			if err != nil {
 				return err
 			}
@@ -173,4 +176,28 @@ Example:
 			return cmdutil.ShowResult(cmd, campaign, err, writeCampaign)
 		}),
 	}
+}
+
+// adoptablePolicy returns the stored policy that a reference names for a campaign. It stores a file's policy first.
+func adoptablePolicy(
+	ctx context.Context, cmd *cli.Command, campaign, reference string,
+) (name string, version int, err error) {
+	policy, err := findPolicy(ctx, cmd, reference)
+	if err != nil {
+		return "", 0, err
+	}
+	c, err := cmdutil.NewClient(cmd).Campaign(ctx, campaign)
+	if err != nil {
+		return "", 0, err
+	}
+
+	store := policyStore{cmd: cmd, user: campaign, owner: c.Owner}
+	stored, err := store.reference(ctx, policy)
+	if err == nil {
+		err = store.put(ctx)
+	}
+	if err != nil {
+		return "", 0, err
+	}
+	return usage.ParseVersioned(stored)
 }

@@ -123,7 +123,7 @@ func writeRounds(w io.Writer, rounds []api.Round) {
 }
 
 // writeRound prints a round's progress, and a table of the components of its mixture. A component that was boosted has
-// a reason, which supplies the last three columns.
+// a reason, which supplies the last three columns as far as the decision has measured them.
 func writeRound(w io.Writer, r *api.Round) {
 	cmdutil.WriteFields(w,
 		"round", fmt.Sprintf("%d of campaign %s", r.Round, r.Campaign),
@@ -138,20 +138,25 @@ func writeRound(w io.Writer, r *api.Round) {
 	)
 
 	fmt.Fprintln(w)
-	header := []string{"DOMAIN", "NUMBER", "ARM", "SLICE", "SHARE", "QUOTA", "SOURCE", "ROWS", "FAILED", "LIFT"}
+	header := []string{"DOMAIN", "NUMBER", "ARM", "SLICE", "SHARE", "QUOTA", "SOURCE", "SIGNAL", "ROWS", "FAILED", "LIFT"}
 	cmdutil.WriteList(w, header, r.Decision.Components, func(component api.Component) []string {
 		var arm, evidenceRows, failures, lift string
 		if r.Decision.Canary != nil {
 			arm = armOf(&component)
 		}
-		if reason := component.Reason; reason != nil {
-			evidenceRows = cmdutil.Digits(reason.Rows)
-			failures = cmdutil.Digits(reason.Failures)
-			lift = fmt.Sprintf("%.2f", reason.Lift)
+		figures := api.FiguresOf(component.Reason)
+		if figures.Rows != nil {
+			evidenceRows = cmdutil.Digits(*figures.Rows)
+		}
+		if figures.Failures != nil {
+			failures = cmdutil.Digits(*figures.Failures)
+		}
+		if figures.Lift != nil {
+			lift = fmt.Sprintf("%.2f", *figures.Lift)
 		}
 		return cmdutil.Row(component.Domain, component.Number, arm, component.Name, humanize.Percent(component.Share),
-			component.Quota, component.Source, evidenceRows, failures, lift)
-	}, "ARM") // only a round with a canary has this column
+			component.Quota, component.Source, component.Signal, evidenceRows, failures, lift)
+	}, "ARM", "SIGNAL") // only a round with a canary, or with a signal, has these columns
 }
 
 // armOf returns the policy version that decided a component in a round with a canary: "canary" or "stable". It returns

@@ -25,7 +25,7 @@ func policySimulateCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "simulate",
 		Usage:     "simulate a policy on a campaign without submitting it",
-		ArgsUsage: "FILE|-",
+		ArgsUsage: "POLICY",
 		Flags: []cli.Flag{
 			&cli.StringFlag{
 				Name:    "campaign",
@@ -36,15 +36,16 @@ func policySimulateCommand() *cli.Command {
 				fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)),
 			flags.Bool("replay", "simulate past rounds, each from its own evidence, instead of future rounds"),
 		},
-		Description: `Decides the next rounds twice from the same evidence, with the policy in FILE and with the
-campaign's current policy, and shows the differences: samples by slice and level, GPU time, cost,
+		Description: policyHelp + `
+Decides the next rounds twice from the same evidence, with POLICY and with the campaign's
+current policy, and shows the differences: samples by signal, slice and level, GPU time, cost,
 coverage, and yield (the share of samples that the newest model gets wrong). Yield is an off-policy
 estimate from the model's results on other samples, with a 95% confidence interval; it is omitted if
 there is too little evidence. Stores nothing and opens no round.
 
 Example:
    hone policy simulate bolder.yaml --campaign loop --rounds 3`,
-		Action: cmdutil.OneArg("FILE", func(ctx context.Context, cmd *cli.Command, path string) error {
+		Action: cmdutil.OneArg("POLICY", func(ctx context.Context, cmd *cli.Command, reference string) error {
 			if err := cmdutil.RequireCampaign(ctx, cmd); err != nil {
 				return err
 			}
@@ -55,13 +56,13 @@ Example:
 			}
 
 			// Validate locally first, to report errors as FILE:LINE:COLUMN.
-			policy, err := readPolicy(cmd, path)
+			policy, err := findPolicy(ctx, cmd, preferFile(reference))
 			if err != nil {
 				return err
 			}
 
 			client := cmdutil.NewClient(cmd)
-			document, err := campaigns.AsArm(ctx, client, cmd.String("campaign"), []byte(policy.text))
+			document, err := campaigns.AsArm(ctx, client, cmd.String("campaign"), []byte(policy.source.Document))
 			if err != nil {
 				return err
 			}
@@ -75,6 +76,9 @@ Example:
 				})
 				return err
 			})
+			if !policy.isFile {
+				simulation.Candidate = policy.label
+			}
 			return cmdutil.ShowResult(cmd, simulation, err, writeSimulation)
 		}),
 	}
@@ -84,7 +88,7 @@ Example:
 //
 //	field  policy                                             column
 //	From   the current one; with --replay, what was decided   any; THEN in the totals of a replay
-//	To     the candidate in FILE                              WOULD BE, after the column of From
+//	To     the candidate, POLICY                              WOULD BE, after the column of From
 //
 // CHANGE is To minus From: a difference between the policies, not over time. A yield is the share of a round's samples
 // that the model would get wrong.
@@ -110,6 +114,7 @@ func writeSimulation(w io.Writer, s *api.Simulation) {
 
 	fmt.Fprintln(w)
 	writeSimulatedTotal(w, s)
+	writeSimulatedSignals(w, s)
 	if len(s.Rounds) > 1 {
 		writeSimulatedRounds(w, s)
 	}
@@ -138,18 +143,8 @@ func yieldRound(s *api.Simulation) *api.SimulatedRound {
 func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	total := &s.Total
 	round := yieldRound(s)
-	// Base is the share of the components that fix no slice, so the rest goes to slices.
-	boosted := api.Move{From: 1 - total.Base.From, To: 1 - total.Base.To}
-	rows := [][]string{
-		changeRow("samples", total.Samples),
-		{
-			"of them for slices",
-			humanize.Percent(boosted.From),
-			humanize.Percent(boosted.To),
-			cmdutil.Points(boosted.To - boosted.From),
-		},
-		changeRow("effective sample size for deployment", total.Effective),
-	}
+	rows := append([][]string{changeRow("samples", total.Samples)}, causeRows(s)...)
+	rows = append(rows, changeRow("effective sample size for deployment", total.Effective))
 
 	if total.Seconds != nil {
 		rows = append(rows, []string{
@@ -196,6 +191,25 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	}
 }
 
+// writeSimulatedSignals describes the round of the yield under each policy, as hone round explain does.
+func writeSimulatedSignals(w io.Writer, s *api.Simulation) {
+	round := yieldRound(s)
+	current := "under " + s.Current
+	if s.Replay {
+		current = "as it was decided"
+	}
+
+	fmt.Fprintf(w, "\nRound %d %s:\n", round.Round, current)
+	writeAttribution(w, "  ", round.Attribution.From)
+	fmt.Fprintf(w, "Round %d under the candidate %s:\n", round.Round, s.Candidate)
+	writeAttribution(w, "  ", round.Attribution.To)
+
+	// The response has the notes of the last round only.
+	if last := s.Rounds[len(s.Rounds)-1]; len(round.Attribution.To.Obstructed) > 0 {
+		cmdutil.WriteSection(w, describe.List("notes", fmt.Sprintf("The candidate's notes on round %d", last.Round), s.Decision))
+	}
+}
+
 func formatYield(y *api.Yield) string {
 	if y == nil {
 		return "not known"
@@ -208,7 +222,7 @@ func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 	fmt.Fprint(w,
 		"\nRound by round (STEP: the step that the trust region allowed; KL: the divergence between the two mixtures, in nats):\n\n")
 
-	header := []string{"ROUND", "SAMPLES", "SLICES", "WOULD BE", "STEP", "KL", "YIELD", "WOULD BE"}
+	header := []string{"ROUND", "SAMPLES", "STEERED", "WOULD BE", "STEP", "KL", "YIELD", "WOULD BE"}
 	cmdutil.WriteList(w, header, s.Rounds, func(r api.SimulatedRound) []string {
 		divergence := "infinite" // JSON has no infinity, so KL is nil in that case
 		if r.KL != nil {
@@ -226,7 +240,7 @@ func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 		}
 
 		return cmdutil.Row(r.Round, humanize.Thousands(uint64(r.Samples.To)),
-			humanize.Percent(1-r.Base.From), humanize.Percent(1-r.Base.To),
+			steeredShare(r.Attribution.From), steeredShare(r.Attribution.To),
 			humanize.Percent(r.Step), divergence, currentYield, candidateYield)
 	})
 }
@@ -240,28 +254,17 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 		return
 	}
 
-	// A slice's failure rate comes from the yield estimate of either policy.
-	failureRates := map[string]string{}
-	for _, y := range yieldRound(s).Yields {
-		for _, yield := range []*api.Yield{y.From, y.To} {
-			if yield == nil {
-				continue
-			}
-			for _, slice := range yield.Slices {
-				if slice.Rate != nil {
-					failureRates[slice.Name] = humanize.Percent(slice.Rate.Expected)
-				}
-			}
-		}
-	}
-
 	fmt.Fprint(w,
-		"\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
+		"\nSamples by slice (FAILS: the newest model's failed outcomes in the slice; ALL: including samples from other components):\n\n")
 	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
 	cmdutil.WriteList(w, header, lists.Head(list, maxShown), func(slice api.SimulatedSlice) []string {
+		fails := ""
+		if slice.Rows != nil && slice.Failures != nil {
+			fails = fmt.Sprintf("%d of %d", *slice.Failures, *slice.Rows)
+		}
 		row := []string{
 			slice.Name,
-			failureRates[slice.Name],
+			fails,
 			cmdutil.FormatRounded(slice.Quota.From),
 			cmdutil.FormatRounded(slice.Quota.To),
 			formatChange(slice.Quota),

@@ -35,15 +35,15 @@ func readEditFlags(cmd *cli.Command) (api.Because, error) {
 }
 
 func historyCommand(
-	kind, example string, get func(*api.Client, context.Context, string) (api.PolicyHistory, error),
+	kind, example, argument string, get func(context.Context, *cli.Command, string) (api.PolicyHistory, error),
 ) *cli.Command {
 	return &cli.Command{
 		Name:        "history",
 		Usage:       "list a " + kind + "'s versions with time, author, reason and changes",
-		ArgsUsage:   "NAME",
+		ArgsUsage:   argument,
 		Description: "Example:\n   hone " + kind + " history " + example,
-		Action: cmdutil.OneArg("NAME", func(ctx context.Context, cmd *cli.Command, name string) error {
-			history, err := get(cmdutil.NewClient(cmd), ctx, name)
+		Action: cmdutil.OneArg(argument, func(ctx context.Context, cmd *cli.Command, name string) error {
+			history, err := get(ctx, cmd, name)
 			return cmdutil.ShowResult(cmd, history, err, writeHistory)
 		}),
 	}
@@ -53,7 +53,7 @@ func writeHistory(w io.Writer, history *api.PolicyHistory) {
 	rows := make([][]string, len(history.Versions))
 	for i, v := range history.Versions {
 		rows[i] = cmdutil.Row(v.Version, humanize.UTC(v.At), cmp.Or(v.Author, v.Owner),
-			summariseChanges(i == 0, v.Changes), v.Reason)
+			humanize.Optional("rollback to %d: ", v.Restores)+summariseChanges(i == 0, v.Changes), v.Reason)
 	}
 	cmdutil.WriteTable(w, []string{"VERSION", "PUT", "BY", "CHANGED", "WHY"}, rows)
 }
@@ -70,36 +70,11 @@ func summariseChanges(first bool, changes []decide.PolicyChange) string {
 	return strings.Join(humanize.Abbreviate(lists.Map(changes, decide.PolicyChange.String), maxShown), "; ")
 }
 
-// rollbackCommand returns a rollback command. details ends its help.
-func rollbackCommand[T any](
-	kind, details string,
-	send func(*api.Client, context.Context, string, api.Rollback) (T, error),
-	write func(io.Writer, *T),
-) *cli.Command {
-	return &cli.Command{
-		Name:      "rollback",
-		Usage:     "restore an older version of a " + kind + " as the next version",
-		ArgsUsage: "NAME VERSION",
-		Description: "No version is ever deleted. The command fails if the latest version already has the same content.\n\n" +
-			details,
-		Flags: editFlags(kind),
-		Action: cmdutil.TwoArgs("NAME", "VERSION", func(
-			ctx context.Context, cmd *cli.Command, name, number string,
-		) error {
-			version, err := cmdutil.ParseCount("VERSION", number)
-			if err != nil {
-				return err
-			}
-			if err := cmdutil.RequireFlags(cmd, "reason"); err != nil {
-				return err
-			}
-
-			reason, err := readEditFlags(cmd)
-			if err != nil {
-				return err
-			}
-			edited, err := send(cmdutil.NewClient(cmd), ctx, name, api.Rollback{Version: version, Because: reason})
-			return cmdutil.ShowResult(cmd, edited, err, write)
-		}),
+// readRollback returns the request to restore a version, with the flags of editFlags. It needs a reason.
+func readRollback(cmd *cli.Command, version int) (api.Rollback, error) {
+	if err := cmdutil.RequireFlags(cmd, "reason"); err != nil {
+		return api.Rollback{}, err
 	}
+	why, err := readEditFlags(cmd)
+	return api.Rollback{Version: version, Because: why}, err
 }

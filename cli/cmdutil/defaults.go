@@ -44,11 +44,7 @@ func SpaceArgument(ctx context.Context, cmd *cli.Command) (name string, version 
 		name, err = onlySpace(ctx, cmd, "NAME")
 		return name, 0, err
 	}
-	return versionedArgument(cmd)
-}
 
-// versionedArgument parses a command's one argument, NAME[@VERSION].
-func versionedArgument(cmd *cli.Command) (name string, version int, err error) {
 	args, err := Arguments(cmd, "NAME")
 	if err != nil {
 		return "", 0, err

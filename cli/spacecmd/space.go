@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"hone/api"
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -37,21 +38,36 @@ func SpaceCommand() *cli.Command {
 	}
 }
 
-// spaceShowCommand extends the generic show command with --fitted.
 func spaceShowCommand() *cli.Command {
-	command := cmdutil.ShowCommand("space")
-	command.Description += "\n   hone space show --fitted loop > fitted.yaml"
-	command.Flags = []cli.Flag{
-		flags.String("fitted", "print the space of `CAMPAIGN` with the ranges and shares of its latest tilt"),
+	return &cli.Command{
+		Name:      "show",
+		Usage:     "print a space's original document",
+		ArgsUsage: "[NAME[@VERSION]]",
+		Description: `VERSION defaults to the latest.
+
+Example:
+   hone space show shapes > space.yaml
+   hone space show --fitted loop > fitted.yaml`,
+		Flags: []cli.Flag{
+			flags.String("fitted", "print the space of `CAMPAIGN` with the ranges and shares of its latest tilt"),
+		},
+		Action: showSpace,
 	}
-	showOriginal := command.Action
-	command.Action = func(ctx context.Context, cmd *cli.Command) error {
-		if cmd.IsSet("fitted") {
-			return showFittedSpace(ctx, cmd)
-		}
-		return showOriginal(ctx, cmd)
+}
+
+func showSpace(ctx context.Context, cmd *cli.Command) error {
+	if cmd.IsSet("fitted") {
+		return showFittedSpace(ctx, cmd)
 	}
-	return command
+
+	name, version, err := cmdutil.SpaceArgument(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	d, err := cmdutil.NewClient(cmd).ShowSpace(ctx, name, version)
+	return cmdutil.ShowResult(cmd, d, err, func(w io.Writer, d *api.Definition) {
+		fmt.Fprintln(w, strings.TrimSuffix(d.Document, "\n"))
+	})
 }
 
 func showFittedSpace(ctx context.Context, cmd *cli.Command) error {

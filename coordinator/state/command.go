@@ -110,6 +110,10 @@ type PutPolicy struct {
 	// Canary, if not 0, makes this version a canary with that share, in millionths. Campaigns that follow the policy
 	// run the canary alongside their own version until a later version is stored.
 	Canary uint32 `cbor:"6,keyasint,omitempty"`
+	// Rollout is set for a canary, a promotion and a rollback. Switch lists the campaigns that the last two switch to the
+	// new version, which is then stored even if the latest has the same content (C52).
+	Rollout *Rollout   `cbor:"7,keyasint,omitempty"`
+	Switch  []Follower `cbor:"8,keyasint,omitempty"`
 }
 
 // CreateCampaign creates a campaign, pinned to the space and policy versions that the proposer validated it against.
@@ -160,6 +164,9 @@ type ExtendCampaign struct {
 	Money float64 `cbor:"7,keyasint,omitempty"`
 	// SamplesPerRound, if set, replaces Samples and Rounds: the campaign then has no last round.
 	SamplesPerRound uint64 `cbor:"8,keyasint,omitempty"`
+	// PolicyVersion, if set, is a promotion or a rollback that the campaign has missed, because it had no round left. The
+	// campaign is switched to it (C52).
+	PolicyVersion int `cbor:"9,keyasint,omitempty"`
 }
 
 // AdoptPolicy switches a campaign to a policy version from its next round on, which creates a new campaign version

@@ -101,7 +101,8 @@ func (s *State) putPolicy(c *PutPolicy) Event {
 	if n := len(versions); n > 0 {
 		last := *versions[n-1].Policy
 		last.Version = 0
-		if c.Canary == versions[n-1].Canary && bytes.Equal(must(encoding.Marshal(&last)), content) {
+		isSame := c.Canary == versions[n-1].Canary && bytes.Equal(must(encoding.Marshal(&last)), content)
+		if isSame && (len(c.Switch) == 0 || c.Next == n) {
 			return PolicyPut{Name: policy.Name, Version: n}
 		}
 	}
@@ -123,7 +124,9 @@ func (s *State) putPolicy(c *PutPolicy) Event {
 		Author:   c.Author,
 		Reason:   c.Reason,
 		Canary:   c.Canary,
+		Rollout:  c.Rollout,
 	})
+	s.switchFollowers(c, policy.Version)
 	return PolicyPut{Name: policy.Name, Version: policy.Version, Created: true}
 }
 
@@ -156,7 +159,7 @@ func (s *State) canary(c *campaign) int {
 	if !ok || s.takesSubmissions(c) || decide.TakesSubmissions(v.Policy) { // a job's round cannot be shared
 		return 0
 	}
-	if v.Policy.Version != c.policyVersion && c.spec.TriesCanaries() {
+	if v.Policy.Version != c.policyVersion && c.spec.TriesCanaries() && v.Rollout.Reaches(s.CampaignOwner(c.spec.Name)) {
 		return v.Policy.Version
 	}
 	return 0

@@ -314,6 +314,9 @@ func (s *State) extend(cmd *ExtendCampaign) Event {
 
 		SamplesPerRound: cmd.SamplesPerRound,
 	})
+	if cmd.PolicyVersion > 0 {
+		s.switchVersion(c, cmd.PolicyVersion)
+	}
 	return CampaignExtended{Name: cmd.Campaign, Version: c.version()}
 }
 

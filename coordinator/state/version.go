@@ -71,6 +71,8 @@ const (
 	// CorrectingBoxes adds LabelQuestion.Boxes, the predictions of requests and examples, the StartedFrom of answers and
 	// labels, and Label.AmendedAt.
 	CorrectingBoxes = 13
+	// RollingOut adds the Rollout of policy versions, PutPolicy.Switch and ExtendCampaign.PolicyVersion.
+	RollingOut = 13
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -120,6 +122,9 @@ func (c *Command) RequiredVersion() int {
 	case c.RequestLabels != nil && (c.RequestLabels.Question.Boxes || len(c.RequestLabels.Predictions) > 0),
 		c.RecordLabels != nil && slices.ContainsFunc(c.RecordLabels.Answers, hasStartedFrom):
 		return CorrectingBoxes
+	case c.PutPolicy != nil && (c.PutPolicy.Rollout != nil || len(c.PutPolicy.Switch) > 0),
+		c.ExtendCampaign != nil && c.ExtendCampaign.PolicyVersion != 0:
+		return RollingOut
 	}
 	return MinimumVersion
 }

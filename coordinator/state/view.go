@@ -39,6 +39,8 @@ type PolicyVersion struct {
 	Reason string `cbor:"5,keyasint,omitempty"`
 	// Canary is the share of a canary version in millionths, and 0 for other versions.
 	Canary uint32 `cbor:"6,keyasint,omitempty"`
+	// Rollout is that of PutPolicy.
+	Rollout *Rollout `cbor:"7,keyasint,omitempty"`
 }
 
 // CampaignState is the lifecycle state of a campaign.

@@ -16,7 +16,7 @@ const maxFurtherArms = 14
 
 // FurtherArm is an entry of the key arms. The arm is like Hone's, except for what the entry sets.
 type FurtherArm struct {
-	Policy string `json:"policy" doc:"The file of the arm's policy, or the name of a built-in or stored one."`
+	Policy string `json:"policy" doc:"The arm's policy: a file, a name or NAME@VERSION."`
 	Camera *bool  `json:"camera" doc:"With false, the arm has no camera."`
 	// PolicyFile has no text unless Policy is a file.
 	PolicyFile Document `json:"-"`
@@ -63,7 +63,7 @@ func (p *Project) readArms() error {
 			return p.KeyErrorf("arms: %q: %s", name, problem)
 		}
 		arm := p.Arms[name]
-		if !hasExtension(arm.Policy, []string{".yaml", ".yml", ".json"}) {
+		if !spec.IsPolicyFile(arm.Policy) {
 			continue
 		}
 

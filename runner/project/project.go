@@ -199,17 +199,42 @@ func (p *Project) parse() error {
 		return fmt.Errorf("%s: an experiment needs a last round: replace samples_per_round with samples and rounds", campaign)
 	}
 
-	if p.PolicyFile.Text != nil {
-		p.Policy, err = spec.ParsePolicy(p.PolicyFile.Text)
+	return p.parsePolicy()
+}
+
+// parsePolicy validates the project's policy: the file that the campaign names, or else policy.yaml, if there is one.
+func (p *Project) parsePolicy() (err error) {
+	campaign := p.Path(p.CampaignFile.Name)
+	namesFile := spec.IsPolicyFile(p.BaseCampaign.Policy) && (Exists(p.BaseCampaign.Policy) || p.PolicyFile.Text == nil)
+	if namesFile {
+		p.PolicyFile.Name = filepath.Clean(p.BaseCampaign.Policy)
+		p.PolicyFile.Text, err = specfile.Read(p.PolicyFile.Name)
 		if err != nil {
-			return specfile.WithPath(p.Path(p.PolicyFile.Name), err)
-		}
-		if p.Policy.Name != p.BaseCampaign.Policy {
-			return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file",
-				campaign, p.PolicyFile.Name, p.Policy.Name)
+			return fmt.Errorf("the policy of %s: %w", campaign, err)
 		}
 	}
+	if p.PolicyFile.Text == nil {
+		return nil
+	}
+
+	p.Policy, err = spec.ParsePolicy(p.PolicyFile.Text)
+	if err != nil {
+		return specfile.WithPath(p.Path(p.PolicyFile.Name), err)
+	}
+	if !namesFile && p.Policy.Name != spec.PolicyReference(p.CampaignFile.Text) {
+		return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file",
+			campaign, p.PolicyFile.Name, p.Policy.Name)
+	}
+	p.BaseCampaign.Policy = p.Policy.Name
 	return nil
+}
+
+// PolicyReference returns the name in the project's policy file or, without one, the campaign's NAME or NAME@VERSION.
+func (p *Project) PolicyReference() string {
+	if p.PolicyFile.Text != nil {
+		return p.Policy.Name
+	}
+	return spec.PolicyReference(p.CampaignFile.Text)
 }
 
 // CheckTraining checks that the campaign fits the training job, or the lack of one.

@@ -94,7 +94,7 @@ func TestCanaryIsTried(t *testing.T) {
 		}
 
 		promoted := asked[api.PolicyEdited](w, "POST", plainRoutes+"promote", `{"author":"bob","reason":"it finds more"}`)
-		if promoted.Version != 3 || promoted.Ended != 2 || len(promoted.Campaigns) != 1 || len(promoted.Diff.Changes) != 1 || promoted.Diff.Changes[0].String() != "canary removed" || promoted.Diff.Text != "" {
+		if promoted.Version != 3 || promoted.Ended != 2 || len(promoted.Switched) != 1 || len(promoted.Diff.Changes) != 1 || promoted.Diff.Changes[0].String() != "canary 10% of each round → promoted" || promoted.Diff.Text != "" {
 			t.Errorf("%+v", promoted)
 		}
 		// Sent again, as its answer was lost, it finds what it did (C10).
@@ -107,7 +107,7 @@ func TestCanaryIsTried(t *testing.T) {
 		w.Work(session, "ann")
 		w.Train("v4")
 		w.Restart()
-		if last := w.decided(5).Round; last.Canary != nil || last.PolicyVersion != 1 {
+		if last := w.decided(5).Round; last.Canary != nil || last.PolicyVersion != 3 {
 			t.Errorf("after the canary: %+v", last.Canary)
 		}
 		for n := 1; n <= 5; n++ {
@@ -119,7 +119,7 @@ func TestCanaryIsTried(t *testing.T) {
 		for _, v := range asked[api.PolicyHistory](w, "GET", "/v1/policies/plain/history", "").Versions {
 			told = append(told, fmt.Sprint(v.Version, v.Author, v.Changes))
 		}
-		if want := "[1[] 2ann[canary: 10% of each round floor 0.2 → 1 shares.cap 0.15 → 0.3] 3bob[canary removed]]"; fmt.Sprint(told) != want {
+		if want := "[1[] 2ann[canary: 10% of each round floor 0.2 → 1 shares.cap 0.15 → 0.3] 3bob[canary 10% of each round → promoted]]"; fmt.Sprint(told) != want {
 			t.Errorf("the history is %v, want %s", told, want)
 		}
 		if diff := asked[api.PolicyDiff](w, "GET", "/v1/policies/plain/diff?from=1&to=2", ""); diff.Changes[0].String() != "canary: 10% of each round" || !strings.Contains(diff.Text, "+++ plain@2") {

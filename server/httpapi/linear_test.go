@@ -232,7 +232,7 @@ func (o *open) ask(client int, node string, in question) (by string) {
 	method, path, body, read := "POST", "", "", false
 	switch in.thing[0] {
 	case 'p':
-		path, body = "/v1/policies", fmt.Sprintf("name: %s\nstrategy: uniform\nowner: o%d\n", in.thing, in.document)
+		path, body = "/v1/policies", fmt.Sprintf("name: %s\nstrategy: uniform\nwindow: 1%d", in.thing, in.document)
 		if read = in.verb == "show"; read {
 			method, path, body = "GET", "/v1/policies/"+in.thing, ""
 		}
@@ -278,7 +278,7 @@ func (o *open) understood(in question, answer *httptest.ResponseRecorder) reply 
 		Version int    `json:"version"`
 		Created bool   `json:"created"`
 		State   string `json:"state"`
-		Owner   string `json:"owner"`
+		Text    string `json:"document"`
 		Models  []api.Model
 	}
 	if err := json.Unmarshal(answer.Body.Bytes(), &said); err != nil {
@@ -299,7 +299,7 @@ func (o *open) understood(in question, answer *httptest.ResponseRecorder) reply 
 	case "show":
 		out.state = said.State
 		if in.thing[0] == 'p' {
-			out.version, out.state = said.Version, string(rune('a'+said.Owner[1]-'0'))
+			out.version, out.state = said.Version, string(rune('a'+said.Text[len(said.Text)-1]-'0'))
 		}
 	}
 

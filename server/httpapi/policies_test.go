@@ -206,7 +206,7 @@ func TestPinExpires(t *testing.T) {
 	})
 }
 
-// The policies hone and uniform need no document, hone is the default, and a stored policy of either name takes precedence.
+// The policies hone and uniform need no document, and hone is the default.
 func TestBuiltInPolicies(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", "{name: tiny, factors: [{name: light, levels: [low, high]}]}")
@@ -214,8 +214,6 @@ func TestBuiltInPolicies(t *testing.T) {
 			t.Errorf("before its first use: %+v", d)
 		}
 
-		const own = "name: uniform\nstrategy: uniform\nowner: ours\n"
-		w.Must("POST", "/v1/policies", own)
 		for name, c := range map[string][2]string{"a": {"", "hone@1"}, "b": {"policy: hone", "hone@1"}, "c": {"policy: uniform", "uniform@1"}} {
 			w.Must("POST", "/v1/campaigns", fmt.Sprintf("name: %s\nspace: tiny\ngenerator: g\nsamples: 4\n%s", name, c[0]))
 			if got := asked[api.Campaign](w, "GET", "/v1/campaigns/"+name, "").Policy; got != c[1] {
@@ -223,9 +221,6 @@ func TestBuiltInPolicies(t *testing.T) {
 			}
 		}
 
-		if d := asked[api.Definition](w, "GET", "/v1/policies/uniform", ""); d.Document != own {
-			t.Errorf("the stored policy became %+v", d)
-		}
 		w.Refused(422, "there is no policy", "POST", "/v1/campaigns", "{name: d, space: tiny, generator: g, samples: 4, policy: bold}")
 	})
 }

@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -138,13 +139,22 @@ func TestASimulationPredictsTheNextRound(t *testing.T) {
 				w.Work(session, "ann")
 				w.Train(fmt.Sprint(number))
 				var got []string
+				var causes api.Attribution
 				if number == 2 {
-					got = samplesOf(w.simulate("c", api.Simulate{Policy: c.policy, Rounds: 1}), candidate)
+					simulated := w.simulate("c", api.Simulate{Policy: c.policy, Rounds: 1})
+					got = samplesOf(simulated, candidate)
+					causes = simulated.Rounds[0].Attribution.To
 				} else {
-					got = samplesOf(w.simulate("c", api.Simulate{Policy: other, Rounds: 1}), current)
+					simulated := w.simulate("c", api.Simulate{Policy: other, Rounds: 1})
+					got = samplesOf(simulated, current)
+					causes = simulated.Rounds[0].Attribution.From
 				}
 
 				w.approve()
+				made := asked[api.Round](w, "GET", fmt.Sprint("/v1/campaigns/c/rounds/", number), "")
+				if want := made.Decision.Attribution(); !reflect.DeepEqual(causes, want) {
+					t.Errorf("round %d of %+v:\npredicted %+v\n     made %+v", number, c, causes, want)
+				}
 
 				// A replay reports the stored round as that of the current policy.
 				stored := w.simulate("c", api.Simulate{Policy: other, Rounds: 1, Replay: true})

@@ -130,8 +130,8 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 // a factor an exact quota, by splitting a slice into one component per level.
 func isNamedByQuotaLevel(c *api.Component) bool {
 	listsScenarios := c.Rows > 0 || len(c.Positions) > 0
-	namedAfterDistribution := c.Name == c.Over
-	return len(c.By) > 0 && !c.Replay && !listsScenarios && !namedAfterDistribution
+	namedAfterSignal := c.Name == cmp.Or(c.Signal, c.Over)
+	return len(c.By) > 0 && !c.Replay && !listsScenarios && !namedAfterSignal
 }
 
 // explain returns a sentence that says why a round has a component.

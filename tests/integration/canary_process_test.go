@@ -140,13 +140,33 @@ func TestCanaryByCommands(t *testing.T) {
 		typed{"policy canary careful", 0, []string{"1 canary 100 100", "90.0% of 80", "all stable 200", "The models fail on 90.0% of the canary's samples and on 10.0% of the stable version's: a difference of +80.0 percentage points (95% confidence interval"}},
 		typed{"policy canary careful --campaign none", 3, nil},
 		typed{"policy canary none", 3, nil},
-		typed{"policy promote careful --author bob --reason more", 0, []string{"policy careful@3 created", "the canary careful@2 has ended", "campaign c follows careful@1; to switch it to this version from its next round on: hone campaign policy c careful@3"}},
+		typed{"policy promote careful --author bob --reason more", 0, []string{"policy careful@3 created", "the canary careful@2 has ended", "campaign c switches from careful@1 to careful@3 from its next round on"}},
 		typed{"policy promote careful", 4, nil},
 		typed{"policy withdraw careful", 4, nil},
-		typed{"policy history careful", 0, []string{"canary: 50% of each round; strategy target → uniform", "canary removed"}},
+		typed{"policy history careful", 0, []string{"canary: 50% of each round; strategy target → uniform", "canary 50% of each round → promoted"}},
 		typed{"policy diff careful 1 2", 0, []string{"KEY careful@1 careful@2", "canary 50% of each round"}},
-		typed{"campaign policy c careful", 0, []string{"policy careful@3"}},
+		typed{"campaign show c", 0, []string{"policy careful@3", "policy set to careful@3 by bob (more)"}},
+		typed{"policy rollback " + careful + " --reason less", 0, []string{"campaign c switches from careful@3 to careful@4"}},
+		typed{"policy history careful", 0, []string{"rollback to 1: strategy uniform → target"}},
 	)
+
+	// A sample's lineage names the version that decided its arm, whatever the campaign uses today.
+	for row, err := range c.client.Manifest(c.ctx, "c", 1) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if row.Index == 0 {
+			run(typed{"sample why " + row.Digest.String(), 0, []string{fmt.Sprint("policy careful@", 1+row.Component)}})
+		}
+	}
+	const query = "SELECT policy_version, strategy, count(*) FROM shapes.lineage WHERE round = 1 AND split = 'train' GROUP BY ALL ORDER BY ALL"
+	if _, text := c.hone("sql", query, "--output", "csv"); !strings.HasSuffix(text, "1,target,100\n2,uniform,100\n") {
+		t.Errorf("lineage has\n%s", text)
+	}
+	if d, err := c.client.Dataset(c.ctx, "c", 2); err != nil || d.Policy != "careful@1, careful@2" {
+		t.Errorf("the dataset has the policies %q, %v", d.Policy, err)
+	}
+	run(typed{"dataset diff c@1 c.eval@1", 0, []string{"careful@2 50.0% 44.4%"}}) // 100 of 200, and 80 of 180
 	c.replays("c", 2)
 	c.check()
 }

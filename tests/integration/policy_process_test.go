@@ -48,7 +48,7 @@ func TestPolicyIsTunedByCommands(t *testing.T) {
 		{"policy diff careful 1 2 --text", 0, []string{"--- careful@1\n+++ careful@2\n"}},
 		{"policy diff careful 2 4", 0, []string{"careful@2 and careful@4 have the same settings.\n"}},
 		{"policy diff careful 9", 3, nil},
-		{"policy diff careful one", 2, nil},
+		{"policy diff careful 1 two", 2, nil},
 		{"policy rollback careful 1", 2, nil}, // no reason
 		{"policy rollback careful 3 --author ann --reason mended", 0, []string{"policy careful@5 created"}},
 		{"policy rollback careful 3 --reason mended", 4, nil},

@@ -139,6 +139,10 @@ func (d *Design) commonDocument(name string, seed uint64) ([]byte, error) {
 		keys = append(keys, yaml.MapItem{Key: "generator", Value: d.PinnedGenerator})
 	}
 
+	if d.PolicyFile.Text != nil && d.projectPolicy() != spec.PolicyReference(d.CampaignFile.Text) {
+		keys = append(keys, yaml.MapItem{Key: "policy", Value: d.projectPolicy()})
+	}
+
 	if version := d.Entry.SpaceVersion; version > 0 {
 		keys = append(keys, yaml.MapItem{Key: "space", Value: humanize.Versioned(base.Space, version)})
 	}

@@ -116,3 +116,32 @@ func TestByDefaultAnArmLearnsFromAValidationSetOrItsOwnSamples(t *testing.T) {
 		}
 	}
 }
+
+// C52.
+func TestAProjectsFileNeverReplacesASharedPolicy(t *testing.T) {
+	for _, tc := range []struct {
+		file, name, reference string
+		isShared              bool
+		want                  string
+	}{
+		{"policy.yaml", "mine", "mine", false, "mine"},
+		{"policy.yaml", "mine", "mine", true, "run.hone.abc"},
+		{"policy.yaml", "hone", "hone", false, "run.hone"},
+		{"bolder.yaml", "mine", "bolder.yaml", false, "mine"},
+		{"", "", "careful@2", true, "careful"},
+	} {
+		foldertest.EnterEmptyProject(t)
+		foldertest.AppendTo(t, "space.yaml", "{name: s, factors: [{name: label, levels: [a, b]}]}")
+		foldertest.AppendTo(t, "campaign.yaml", "{name: c, space: s, generator: g, samples: 4, policy: "+tc.reference+"}")
+		if tc.file != "" {
+			foldertest.AppendTo(t, tc.file, "{floor: 0.5, name: "+tc.name+"}")
+		}
+		p, err := project.Open(".")
+		foldertest.Must(t, err)
+
+		d := &Design{Project: p, Entry: &history.Entry{Name: "c", Suffix: "abc"}, IsShared: tc.isShared}
+		if got := campaignsOf(t, d, "c", 0)[0].Policy; got != tc.want {
+			t.Errorf("%+v: the campaign has the policy %s", tc, got)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package campaigns
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -10,9 +11,13 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/loop"
 	"hone/loop/decide"
+	"hone/runner/generation/request"
 	"hone/runner/project"
 	"hone/spec"
+	"hone/spec/specfile"
+	"hone/spec/usage"
 )
 
 // ownPrefix begins the names of the policies that a run submits itself.
@@ -47,10 +52,25 @@ func (d *Design) policyOf(arm string) string {
 		return d.ownPolicy(decide.StrategyTarget)
 	case d.Arms[arm].Policy != "":
 		return d.ownPolicy("arm." + arm)
-	case d.EvenTarget && !d.Entry.CopiesPolicy:
-		return d.BaseCampaign.Policy
+	case d.EvenTarget:
+		return d.projectPolicy()
 	}
 	return d.ownPolicy(decide.StrategyHone)
+}
+
+// projectPolicy returns the reference to the project's policy on the server.
+func (d *Design) projectPolicy() string {
+	if d.copiesPolicy() {
+		return d.ownPolicy(decide.StrategyHone)
+	}
+	return d.PolicyReference()
+}
+
+// copiesPolicy reports whether the project's file is stored under a name of the run's own. Under its own name, it would
+// replace a colleague's or a built-in policy (C52).
+func (d *Design) copiesPolicy() bool {
+	isNameShared := d.IsShared || spec.BuiltInPolicy(d.Policy.Name) != ""
+	return d.Entry.CopiesPolicy || (d.PolicyFile.Text != nil && isNameShared)
 }
 
 // policyDocument returns the text of the policy that policyOf names, with its original name.
@@ -64,7 +84,11 @@ func (s *Set) policyDocument(ctx context.Context, arm string) ([]byte, error) {
 		text = s.PolicyFile.Text
 	}
 	if text == nil {
-		original, err := s.Client.ShowPolicy(ctx, cmp.Or(s.Arms[arm].Policy, s.BaseCampaign.Policy), 0)
+		name, version, err := usage.ParseVersioned(cmp.Or(s.Arms[arm].Policy, s.PolicyReference()))
+		if err != nil {
+			return nil, err
+		}
+		original, err := s.Client.ShowPolicy(ctx, name, version)
 		if err != nil {
 			return nil, err
 		}
@@ -99,27 +123,66 @@ func AsArm(ctx context.Context, client *api.Client, campaign string, policy []by
 	return withoutDefaultFloor(policy)
 }
 
-// putArmPolicies submits the run's own policies, with the campaign's owner.
-func (s *Set) putArmPolicies(ctx context.Context) error {
+// putPolicies submits the project's policy, and those of the arms.
+func (s *Set) putPolicies(ctx context.Context) (err error) {
+	switch {
+	case s.PolicyFile.Text == nil:
+	case !s.copiesPolicy():
+		_, err = s.Client.PutPolicy(ctx, s.PolicyFile.Text, api.Because{Author: author})
+	case s.Train == "": // otherwise the arms have their copies
+		err = s.putOwnPolicy(ctx, s.projectPolicy(), s.PolicyFile.Text)
+	}
+	if err != nil {
+		return specfile.WithPath(s.Path(s.PolicyFile.Name), err)
+	}
+	if s.Train == "" {
+		return nil
+	}
+
 	for _, arm := range s.ArmNames() {
-		if s.policyOf(arm) == s.BaseCampaign.Policy {
+		if s.policyOf(arm) == s.PolicyReference() {
 			continue
 		}
-		keys := []yaml.MapItem{{Key: "name", Value: s.policyOf(arm)}}
-		if s.BaseCampaign.Owner != "" {
-			keys = append(keys, yaml.MapItem{Key: "owner", Value: s.BaseCampaign.Owner})
-		}
-
 		text, err := s.policyDocument(ctx, arm)
 		if err == nil {
-			text, err = project.WithKeys(text, true /* replace */, keys...)
-		}
-		if err == nil {
-			_, err = s.Client.PutPolicy(ctx, text, api.Because{Author: author})
+			err = s.putOwnPolicy(ctx, s.policyOf(arm), text)
 		}
 		if err != nil {
 			return fmt.Errorf("submit the policy of arm %s: %w", arm, err)
 		}
 	}
 	return nil
+}
+
+// putOwnPolicy submits a policy under a name of the run's own, with the campaign's owner.
+func (s *Set) putOwnPolicy(ctx context.Context, name string, text []byte) error {
+	keys := []yaml.MapItem{{Key: "name", Value: name}}
+	if s.BaseCampaign.Owner != "" {
+		keys = append(keys, yaml.MapItem{Key: "owner", Value: s.BaseCampaign.Owner})
+	}
+
+	text, err := project.WithKeys(text, true /* replace */, keys...)
+	if err == nil {
+		_, err = s.Client.PutPolicy(ctx, text, api.Because{Author: author})
+	}
+	return err
+}
+
+// withPolicyOf returns the document of a further seed's campaign. If the policy has changed since the arm's first
+// campaign was created, the document pins that campaign's version.
+func (s *Set) withPolicyOf(ctx context.Context, first string, document []byte) ([]byte, error) {
+	c, err := s.Client.Campaign(ctx, first)
+	if errors.Is(err, loop.ErrNotFound) || request.IsGone(err) {
+		return document, nil
+	}
+	name := spec.PolicyReference(document)
+	if err != nil || humanize.Unversioned(c.Policy) != name {
+		return document, err
+	}
+
+	stable, err := s.Client.ShowPolicy(ctx, name, 0)
+	if err != nil || humanize.Versioned(name, stable.Version) == c.Policy {
+		return document, err
+	}
+	return spec.WithPolicyReference(document, c.Policy)
 }

@@ -90,15 +90,7 @@ func (s *Set) Submit(ctx context.Context) error {
 	if err := s.SubmitSpace(ctx); err != nil {
 		return err
 	}
-	if s.PolicyFile.Text != nil {
-		if _, err := s.Client.PutPolicy(ctx, s.PolicyFile.Text, api.Because{Author: author}); err != nil {
-			return specfile.WithPath(s.Path(s.PolicyFile.Name), err)
-		}
-	}
-	if s.Train == "" {
-		return nil
-	}
-	return s.putArmPolicies(ctx)
+	return s.putPolicies(ctx)
 }
 
 // Find returns a campaign, if it exists. A deleted campaign is an error, because its name cannot be reused.
@@ -141,7 +133,14 @@ func (s *Set) CreateArm(ctx context.Context, seed int, arm string) error {
 	for i, campaign := range slices.Backward(s.CampaignsOf(name)) { // the control last, so that it never runs alone
 		other := s.ArmNames()[i]
 		if other == arm || (other == arms.Hone && arm == s.ControlArm()) {
-			if err := s.Create(ctx, campaign, documents[i]); err != nil {
+			document := documents[i]
+			if seed > 0 {
+				document, err = s.withPolicyOf(ctx, s.CampaignsOf(s.Entry.Name)[i], document)
+			}
+			if err == nil {
+				err = s.Create(ctx, campaign, document)
+			}
+			if err != nil {
 				return err
 			}
 		}

@@ -20,6 +20,7 @@ import (
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/server/httpapi/route"
+	"hone/spec"
 )
 
 // An owner is a name, such as a team's, that resources belong to. A token that lists owners may change only their
@@ -55,7 +56,7 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 			o.declared = cmp.Or(s.SpaceOwner(s.BaseOf(name)), v.Space.Owner)
 		}
 	case route.Policy:
-		o.nameInUse = route.BuiltInPolicies[name] != "" // all owners share them
+		o.nameInUse = spec.BuiltInPolicy(name) != "" // all owners share them
 		if versions := s.PolicyVersions(name); len(versions) > 0 {
 			o.nameInUse = true
 			o.declared = versions[len(versions)-1].Policy.Owner

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -18,6 +19,7 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/sample"
 	loopspace "hone/loop/space"
 	"hone/server/httpapi/assets"
 	"hone/server/httpapi/route"
@@ -65,7 +67,7 @@ func authoriseCampaign(ctx context.Context, campaign *loop.Campaign, force bool)
 	return route.AccessOf(ctx).RequireOwner(ctx, route.Campaign, campaign.Name, campaign.Owner)
 }
 
-// createCampaign creates a campaign that uses the latest versions of its space and policy.
+// createCampaign creates a campaign that uses the latest versions of its space and policy, unless it pins them.
 func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.Put, error) {
 	return c.createFrom(ctx, in, nil)
 }
@@ -89,7 +91,7 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 	var policy initialPolicy
 	err = campaign.Validate(space)             // only now is the price known
 	if err == nil && len(campaign.Make) == 0 { // a campaign that lists its samples has no policy
-		c.View(ctx, func(s *state.State) { policy, err = findInitialPolicy(s, &campaign) })
+		c.View(ctx, func(s *state.State) { policy, err = findInitialPolicy(s, &campaign, in.RawBody) })
 	}
 
 	// Check that the gates, the assets' licences, the end date and the generator allow the campaign.
@@ -111,12 +113,16 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 	if err != nil {
 		return api.Put{}, spec.Locate(in.RawBody, err)
 	}
+	if err := c.checkSamePin(ctx, campaign.Name, policy.version, in.RawBody); err != nil {
+		return api.Put{}, err
+	}
 
 	// Dry-run the first round, which has no previous round and no evidence. If it cannot be decided, the campaign would
 	// silently never start.
 	firstBudget := leader.NewPlanner(&campaign, space, time.Now()).Next()
 	if from == nil {
 		_, err = policy.arms.Decide(space, nil, nil, firstBudget, campaign.Seed)
+		err = blamePolicy(err, policy.arms.Stable)
 	} else {
 		err = c.checkRepetition(ctx, *from, &campaign, space, firstBudget)
 	}
@@ -191,6 +197,9 @@ func (c *routes) parseCampaign(ctx context.Context, document []byte) (_ loop.Cam
 		})
 		return space, err
 	})
+	if err == nil && spec.IsPolicyFile(campaign.Policy) && !sample.ValidName(campaign.Policy) {
+		err = spec.Locate(document, policyFileError(campaign.Policy))
+	}
 	return campaign, space, err
 }
 
@@ -203,29 +212,61 @@ type initialPolicy struct {
 	builtIn *state.PutPolicy
 }
 
-// findInitialPolicy returns the policy that a campaign names: a stored one, or else a built-in one.
-func findInitialPolicy(s *state.State, campaign *loop.Campaign) (p initialPolicy, err error) {
-	if v, ok := s.Policy(campaign.Policy, 0); ok {
-		p.arms.Stable = v.Policy
-		p.version = v.Policy.Version
-		if canary, ok := s.Canary(campaign.Policy); ok && campaign.TriesCanaries() {
-			p.arms.Canary = canary.Policy
-			p.arms.Share = canary.Canary
-		}
-		return p, nil
+// findInitialPolicy returns the policy that a campaign's document names: a stored one, or else a built-in one.
+func findInitialPolicy(s *state.State, campaign *loop.Campaign, document []byte) (p initialPolicy, err error) {
+	name, version, err := route.SplitVersion("policy", spec.PolicyReference(document))
+	if err != nil {
+		return p, err
 	}
 
-	document, ok := route.BuiltInPolicies[campaign.Policy]
-	if !ok {
-		return p, route.MissingName("policy", campaign.Policy, s.Policies(), func(v state.PolicyVersion) string {
+	v, builtIn, err := findPolicy(s, name, version)
+	switch {
+	case err != nil && version > 0:
+		return p, invalid.Errorf("policy", "there is no version %d of policy %q", version, name).
+			WithRemedy("hone policy history %s lists its versions", name)
+	case err != nil && spec.IsPolicyFile(name):
+		return p, policyFileError(name)
+	case err != nil:
+		return p, route.MissingName("policy", name, s.Policies(), func(v state.PolicyVersion) string {
 			return v.Policy.Name
 		})
 	}
-	p.builtIn = &state.PutPolicy{Document: document, Next: 1, Reason: "built in"}
-	p.builtIn.Policy, err = spec.ParsePolicy([]byte(document))
-	p.arms.Stable = &p.builtIn.Policy
-	p.version = 1
-	return p, err
+	return initialPolicy{v.Policy.Version, armsWith(s, v.Policy, campaign, campaign.Owner), builtIn}, nil
+}
+
+// checkSamePin rejects a document that pins another version of the policy than the existing campaign of its name has.
+// A campaign's definition has no such version, so the state would take the request for a retry.
+func (c *routes) checkSamePin(ctx context.Context, name string, version int, document []byte) (err error) {
+	reference := spec.PolicyReference(document)
+	c.View(ctx, func(s *state.State) {
+		existing, exists := s.Campaign(name)
+		if !exists || !strings.Contains(reference, "@") || version == existing.PolicyVersion {
+			return
+		}
+		if spec.PolicyReference([]byte(existing.Document)) != reference {
+			err = loop.Conflict("policy",
+				"campaign %s exists, with another version of its policy; to switch it: hone campaign policy %[1]s %s",
+				name, reference)
+		}
+	})
+	return err
+}
+
+func policyFileError(path string) error {
+	return invalid.Errorf("policy", "there is no policy %q, and the server cannot read your files", path).
+		WithRemedy("use hone campaign create, which sends the file; or store the policy, and write its name")
+}
+
+// blamePolicy adds the policy's name to the reason why a campaign's first round cannot be decided.
+func blamePolicy(err error, policy *decide.Policy) error {
+	rejection, ok := invalid.As(err)
+	if !ok || policy == nil {
+		return err
+	}
+	reworded := *rejection
+	reworded.Problem = fmt.Sprintf("policy %s@%d cannot decide the first round: %s",
+		policy.Name, policy.Version, rejection.Problem)
+	return &reworded
 }
 
 // proposeCampaign proposes a new campaign. Its built-in policy, if any, must be stored like any other, so that rounds

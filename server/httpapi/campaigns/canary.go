@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -31,36 +30,61 @@ func (c *routes) registerCanaries(to huma.API) {
 		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show",
 		"which arm improved a model, because one model is trained on both. Use an experiment for that.")
 
-	route.Add(to, c, c.endCanary(true /* promote */),
+	route.Add(to, c, c.promoteCanary,
 		route.Post("/v1/policies/{name}/promote", "promote-policy",
 			"Promote a policy's canary", "Policies", api.RoleTuner),
-		"The canary's content becomes the next stable version. Campaigns keep their version until they are switched.")
+		"The canary's content becomes the next stable version.",
+		followersNote)
 
-	route.Add(to, c, c.endCanary(false /* promote */),
+	route.Add(to, c, c.withdrawCanary,
 		route.Post("/v1/policies/{name}/withdraw", "withdraw-policy",
 			"Withdraw a policy's canary", "Policies", api.RoleTuner),
 		"The stable version's content becomes the next version. Rounds already decided do not change.")
 }
 
-// endCanary returns the handler that stores a new stable version, with the content of the canary if promote is set, and
-// otherwise with that of the last stable version before the canary.
-func (c *routes) endCanary(promote bool) func(context.Context, *policyRequest[api.Because]) (api.PolicyEdited, error) {
-	return func(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
-		edit := func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
-			if latest.Canary == 0 {
-				return nil, loop.Conflict("policy", "%s@%d, the latest version, is not a canary",
-					in.Name, latest.Policy.Version)
-			}
+// promoteCanary stores the canary's content as a stable version, and switches the campaigns that follow the policy.
+func (c *routes) promoteCanary(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
+	return c.rollOut(ctx, in.Name, in.Body, 0,
+		func(_ *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+			return &state.PutPolicy{Policy: *latest.Policy, Document: latest.Document}, checkIsCanary(latest)
+		})
+}
 
-			versions := s.PolicyVersions(in.Name)
-			i := latest.Policy.Version - 1           // versions are numbered from 1
-			for !promote && versions[i].Canary > 0 { // the first version is never a canary
-				i--
-			}
-			return &state.PutPolicy{Policy: *versions[i].Policy, Document: versions[i].Document}, nil
-		}
-		return c.editPolicy(ctx, in.Name, in.Body, edit)
+// withdrawCanary stores the content of the last stable version before the canary as the next version.
+func (c *routes) withdrawCanary(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
+	return c.editPolicy(ctx, in.Name, in.Body,
+		func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+			stable := lastStable(s.PolicyVersions(in.Name)[:latest.Policy.Version])
+			return &state.PutPolicy{Policy: *stable.Policy, Document: stable.Document}, checkIsCanary(latest)
+		})
+}
+
+func checkIsCanary(latest *state.PolicyVersion) error {
+	if latest.Canary > 0 {
+		return nil
 	}
+	return loop.Conflict("policy", "%s@%d, the latest version, is not a canary", latest.Policy.Name, latest.Policy.Version)
+}
+
+// lastStable returns the last of a policy's first versions that is not a canary. Version 1 never is one.
+func lastStable(versions []state.PolicyVersion) *state.PolicyVersion {
+	i := len(versions) - 1
+	for versions[i].Canary > 0 {
+		i--
+	}
+	return &versions[i]
+}
+
+// canaryEnding says how a stable version has ended a canary, which is the last of the earlier versions.
+func canaryEnding(earlier []state.PolicyVersion, next *state.PolicyVersion) string {
+	canary := &earlier[len(earlier)-1]
+	switch {
+	case next.Rollout != nil && len(canary.Policy.Changes(next.Policy)) == 0:
+		return "promoted"
+	case len(lastStable(earlier).Policy.Changes(next.Policy)) == 0:
+		return "withdrawn"
+	}
+	return "ended"
 }
 
 // fromMillionths converts a share from millionths.
@@ -84,14 +108,6 @@ func checkNotCanary(latest *state.PolicyVersion) error {
 	return loop.Conflict("policy",
 		"%s@%d is a canary, and an edit would end it: promote or withdraw it first (hone policy promote %[1]s, hone policy withdraw %[1]s), or put another canary",
 		name, latest.Policy.Version)
-}
-
-// canaryUsers filters users to the campaigns that take part in canaries.
-func canaryUsers(s *state.State, users []api.PolicyUser) []api.PolicyUser {
-	return slices.DeleteFunc(users, func(user api.PolicyUser) bool {
-		campaign, _ := s.Campaign(user.Campaign)
-		return !campaign.Campaign.TriesCanaries()
-	})
 }
 
 // canaryShare validates a policy submitted as a canary and returns its share in millionths, or 0 if it is not a
@@ -121,8 +137,7 @@ func (c *routes) canaryShare(ctx context.Context, policy *decide.Policy, share f
 			return
 		}
 
-		// Every version is older than MaxInt, so these are all campaigns with this policy and with rounds to decide.
-		users := canaryUsers(s, campaignsBehind(s, policy.Name, math.MaxInt))
+		users := canaryUsers(s, policy.Name, newRollout(s, policy))
 		for _, user := range lists.Head(users, maxDryRuns) {
 			campaign, _ := s.Campaign(user.Campaign)
 			campaignArms := arms

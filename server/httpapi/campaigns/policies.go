@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/loop/decide"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -22,6 +23,9 @@ import (
 const policyExample = `name: follow
 strategy: hone
 `
+
+const followersNote = "The campaigns that follow the policy switch to it from their next round on. " +
+	"Arms of experiments, campaigns that pin a version, and other owners' campaigns keep theirs."
 
 // putPolicyRequest is a request to store a policy document.
 type putPolicyRequest struct {
@@ -47,7 +51,8 @@ func (c *routes) registerPolicies(to huma.API) {
 		route.Post("/v1/policies", "put-policy",
 			"Create or update a policy", "Policies", api.RoleTuner),
 		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this",
-		"version, until any newer version is stored.")
+		"version, until any newer version is stored; another owner's campaigns do not. A built-in policy cannot be",
+		"changed, and a document that names another owner than the stored policy needs expected.")
 	route.DescribeDocumentBody(to, "/v1/policies", "policy", policyExample)
 
 	route.Add(to, c, c.listPolicies,
@@ -56,7 +61,7 @@ func (c *routes) registerPolicies(to huma.API) {
 
 	route.Add(to, c, c.showPolicy,
 		route.Get("/v1/policies/{name}", "show-policy",
-			"Get a policy's document", "Policies", api.RoleViewer))
+			"Get a policy's document and its settings in effect", "Policies", api.RoleViewer))
 
 	route.Add(to, c, c.policyHistory,
 		route.Get("/v1/policies/{name}/history", "policy-history",
@@ -69,7 +74,8 @@ func (c *routes) registerPolicies(to huma.API) {
 	route.Add(to, c, c.rollbackPolicy,
 		route.Post("/v1/policies/{name}/rollback", "rollback-policy",
 			"Roll a policy back to an older version", "Policies", api.RoleTuner),
-		"The older version's document and settings become the next version. No version is ever deleted.")
+		"The older version's document and settings become the next version. No version is ever deleted.",
+		followersNote)
 
 	const editNote = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
 
@@ -121,8 +127,12 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 	}
 
 	return c.putNextVersion(ctx, policy.Name, api.Because(in.Change),
-		func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {
-			return &state.PutPolicy{Policy: policy, Document: string(in.RawBody), Canary: share}, nil
+		func(s *state.State, _ *state.PolicyVersion) (*state.PutPolicy, error) {
+			put := &state.PutPolicy{Policy: policy, Document: string(in.RawBody), Canary: share}
+			if share > 0 {
+				put.Rollout = newRollout(s, &policy)
+			}
+			return put, checkSameOwner(ctx, s, &policy, api.Because(in.Change))
 		})
 }
 
@@ -149,6 +159,9 @@ func (c *routes) putNextVersion(
 		}
 
 		command, err := change(s, latest)
+		if err == nil {
+			err = checkBuiltIn(s, command)
+		}
 		if err != nil {
 			return state.Command{}, err
 		}
@@ -159,6 +172,9 @@ func (c *routes) putNextVersion(
 			return state.Command{}, err
 		}
 
+		if isRetry {
+			command.Policy = *latest.Policy // a default that is spelled out may have another encoding
+		}
 		if latest != nil && latest.Canary > 0 {
 			endedCanary = version
 		}
@@ -189,7 +205,7 @@ func (c *routes) describeStored(ctx context.Context, stored state.PolicyPut) api
 		out.Canary = fromMillionths(v.Canary)
 		out.Campaigns = campaignsBehind(s, stored.Name, stored.Version)
 		if v.Canary > 0 {
-			out.Campaigns = canaryUsers(s, out.Campaigns)
+			out.Campaigns = canaryUsers(s, stored.Name, v.Rollout)
 		}
 
 		out.Campaigns = slices.DeleteFunc(out.Campaigns, func(user api.PolicyUser) bool {
@@ -236,7 +252,7 @@ func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.Po
 	var versions []state.PolicyVersion
 	c.View(ctx, func(s *state.State) { versions = s.PolicyVersions(in.Name) })
 	if len(versions) == 0 {
-		return out, missingPolicy(in.Name, 0)
+		return out, unstoredPolicy(in.Name)
 	}
 
 	for i, v := range versions {
@@ -248,7 +264,10 @@ func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.Po
 			Reason:  v.Reason,
 		}
 		if i > 0 {
-			version.Changes = changes(&versions[i-1], &v)
+			version.Changes = changes(versions, &versions[i-1], &v)
+		}
+		if v.Rollout != nil {
+			version.Restores = v.Rollout.Restores
 		}
 		out.Versions = append(out.Versions, version)
 	}
@@ -270,32 +289,32 @@ func (c *routes) diffPolicy(ctx context.Context, in *diffRequest) (out api.Polic
 			err = missingPolicy(in.Name, from)
 			return
 		}
-		out = policyDiff(&older, &newer)
+		out = policyDiff(s, &older, &newer)
 	})
 
 	return out, err
 }
 
-func policyDiff(a, b *state.PolicyVersion) api.PolicyDiff {
+func policyDiff(s *state.State, a, b *state.PolicyVersion) api.PolicyDiff {
 	name := b.Policy.Name
 	return api.PolicyDiff{
 		Name:    name,
 		From:    a.Policy.Version,
 		To:      b.Policy.Version,
-		Changes: append([]decide.PolicyChange{}, changes(a, b)...),
+		Changes: append([]decide.PolicyChange{}, changes(s.PolicyVersions(name), a, b)...),
 		Text: spec.Unified(humanize.Versioned(name, a.Policy.Version),
 			humanize.Versioned(name, b.Policy.Version), a.Document, b.Document),
 	}
 }
 
-// changes returns the differences between two versions. A change of the canary share comes first.
-func changes(a, b *state.PolicyVersion) (out []decide.PolicyChange) {
+// changes returns the differences between two of a policy's versions. A change of the canary share comes first.
+func changes(versions []state.PolicyVersion, a, b *state.PolicyVersion) (out []decide.PolicyChange) {
 	if a.Canary != b.Canary {
-		out = append(out, decide.PolicyChange{
-			Key:  "canary",
-			From: formatCanaryShare(a.Canary),
-			To:   formatCanaryShare(b.Canary),
-		})
+		change := decide.PolicyChange{Key: "canary", From: formatCanaryShare(a.Canary), To: formatCanaryShare(b.Canary)}
+		if b.Canary == 0 && b.Policy.Version == a.Policy.Version+1 {
+			change.To = canaryEnding(versions[:a.Policy.Version], b)
+		}
+		out = append(out, change)
 	}
 	return append(out, a.Policy.Changes(b.Policy)...)
 }
@@ -303,13 +322,13 @@ func changes(a, b *state.PolicyVersion) (out []decide.PolicyChange) {
 // showPolicy returns a version of a policy, by default the latest. A built-in policy has no version until it is stored.
 func (c *routes) showPolicy(ctx context.Context, in *route.NamedVersion) (out api.Definition, err error) {
 	c.View(ctx, func(s *state.State) {
-		v, ok := s.Policy(in.Name, in.Version)
-		if !ok {
-			if document := route.BuiltInPolicies[in.Name]; document != "" && in.Version == 0 {
-				out = api.Definition{Name: in.Name, Document: document}
-			} else {
-				err = missingPolicy(in.Name, in.Version)
-			}
+		v, store, findErr := findPolicy(s, in.Name, in.Version)
+		if findErr != nil {
+			err = findErr
+			return
+		}
+		if store != nil {
+			out = api.Definition{Name: in.Name, Document: v.Document, Settings: spec.FormatPolicy(v.Policy)}
 			return
 		}
 
@@ -319,6 +338,7 @@ func (c *routes) showPolicy(ctx context.Context, in *route.NamedVersion) (out ap
 			Versions: len(s.PolicyVersions(in.Name)),
 			Owner:    v.Policy.Owner,
 			Document: v.Document,
+			Settings: spec.FormatPolicy(v.Policy),
 			At:       route.RFC3339(v.At),
 		}
 	})
@@ -333,6 +353,14 @@ func (c *routes) listPolicies(ctx context.Context, _ *struct{}) (out api.PolicyL
 		})
 	})
 	return out, nil
+}
+
+// unstoredPolicy returns the error for a policy without a version, which may be a built-in one.
+func unstoredPolicy(name string) error {
+	if spec.BuiltInPolicy(name) != "" {
+		return loop.NotFound("name", "policy %s is built in, and has no history until a campaign uses it", name)
+	}
+	return missingPolicy(name, 0)
 }
 
 // missingPolicy returns the error for a version of a policy that does not exist. Version 0 stands for all versions.

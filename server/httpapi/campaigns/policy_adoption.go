@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/loop"
 	"hone/loop/decide"
 )
 
@@ -23,9 +24,9 @@ func (c *routes) adoptPolicy(ctx context.Context, in *policyRequest[api.Adopt]) 
 	return c.amend(ctx, in.Name, in.Body.Expected,
 		func(s *state.State, campaign *state.Campaign, version int) (state.Command, func() error, error) {
 			name := cmp.Or(in.Body.Policy, campaign.Campaign.Policy)
-			policy, ok := s.Policy(name, in.Body.Version)
-			if !ok {
-				return state.Command{}, nil, missingPolicy(name, in.Body.Version)
+			policy, store, err := findPolicy(s, name, in.Body.Version)
+			if err != nil {
+				return state.Command{}, nil, err
 			}
 
 			command := state.Command{AdoptPolicy: &state.AdoptPolicy{
@@ -40,14 +41,28 @@ func (c *routes) adoptPolicy(ctx context.Context, in *policyRequest[api.Adopt]) 
 				return command, nil, nil // the state machine rejects this
 			}
 
-			arms := decide.Arms{Stable: policy.Policy}
-			if canary, ok := s.Canary(name); ok && canary.Policy.Version != policy.Policy.Version &&
-				campaign.Campaign.TriesCanaries() {
-				arms.Canary = canary.Policy
-				arms.Share = canary.Canary
-			}
-			return command, dryRun(s, campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version)), nil
+			arms := armsWith(s, policy.Policy, campaign.Campaign, s.CampaignOwner(in.Name))
+			check := dryRun(s, campaign, arms, fmt.Sprintf("follow %s@%d", name, policy.Policy.Version))
+			return command, func() error {
+				err := check()
+				if err == nil && store != nil {
+					_, err = c.Node.Propose(ctx, state.Command{PutPolicy: store})
+				}
+				return err
+			}, nil
 		})
+}
+
+// armsWith returns the arms of an owner's campaign under a version of a policy: that version, and the policy's canary
+// if the campaign would try it.
+func armsWith(s *state.State, policy *decide.Policy, campaign *loop.Campaign, owner string) decide.Arms {
+	arms := decide.Arms{Stable: policy}
+	canary, ok := s.Canary(policy.Name)
+	if ok && canary.Policy.Version != policy.Version && campaign.TriesCanaries() && canary.Rollout.Reaches(owner) {
+		arms.Canary = canary.Policy
+		arms.Share = canary.Canary
+	}
+	return arms
 }
 
 // dryRun returns a function that dry-runs the campaign's next round with these policies and no evidence. An error

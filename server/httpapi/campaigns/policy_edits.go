@@ -11,7 +11,6 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop/space"
-	"hone/server/httpapi/route"
 	"hone/spec"
 )
 
@@ -26,6 +25,9 @@ func (c *routes) editPolicy(
 	editedVersion := 0
 	out.PolicyPut, err = c.putNextVersion(ctx, name, request,
 		func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+			if latest == nil && spec.BuiltInPolicy(name) != "" {
+				return nil, builtInError(name)
+			}
 			if latest == nil {
 				return nil, missingPolicy(name, 0)
 			}
@@ -45,7 +47,7 @@ func (c *routes) editPolicy(
 		// An edit that stores nothing, such as a retry, returns the latest version, so its diff is empty.
 		before, _ := s.Policy(name, min(editedVersion, out.Version))
 		after, _ := s.Policy(name, out.Version)
-		out.Diff = policyDiff(&before, &after)
+		out.Diff = policyDiff(s, &before, &after)
 	})
 	return out, nil
 }
@@ -67,17 +69,14 @@ func editMadeLatest(
 	return err == nil && put.Canary == latest.Canary && len(put.Policy.Changes(latest.Policy)) == 0
 }
 
-// rollbackPolicy stores an earlier version's content as a new version. That also ends a canary, so it is allowed for a
-// canary even if the content is the same.
+// rollbackPolicy stores an earlier version's content as a new version, and switches the campaigns that follow the policy.
+// If the latest version has the same content, it must have a canary to end or a campaign to switch.
 func (c *routes) rollbackPolicy(ctx context.Context, in *policyRequest[api.Rollback]) (api.PolicyEdited, error) {
-	return c.editPolicy(ctx, in.Name, in.Body.Because,
-		func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+	return c.rollOut(ctx, in.Name, in.Body.Because, in.Body.Version,
+		func(s *state.State, _ *state.PolicyVersion) (*state.PutPolicy, error) {
 			old, ok := s.Policy(in.Name, in.Body.Version)
-			switch {
-			case !ok:
+			if !ok {
 				return nil, missingPolicy(in.Name, in.Body.Version)
-			case latest.Canary == 0 && len(old.Policy.Changes(latest.Policy)) == 0:
-				return nil, route.NeedlessRollback(latest.Policy.Version, in.Body.Version)
 			}
 			return &state.PutPolicy{Policy: *old.Policy, Document: old.Document}, nil
 		})
@@ -112,6 +111,9 @@ func (c *routes) setOverride(
 	if o.Expired(leader.Day(time.Now())) {
 		return api.PolicyEdited{}, invalid.Errorf("expires", "%s is in the past", o.Expires).
 			WithRemedy("give a future date, or none")
+	}
+	if spec.BuiltInPolicy(name) != "" {
+		return api.PolicyEdited{}, builtInError(name)
 	}
 	return c.editPolicy(ctx, name, request, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		if err := cmp.Or(checkNotCanary(latest), checkSliceKnown(s, name, &o)); err != nil {

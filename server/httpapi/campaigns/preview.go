@@ -148,7 +148,7 @@ func sliceChanges(space *loop.Space, before, next *loop.Round) []api.ShareChange
 	// shift and out have an element for each part of the mixture, in the same order. Of tests whether a component
 	// belongs to a part.
 	shift := before.Shift(next)
-	out := append([]api.ShareChange{}, shareChanges(space, shift)...)
+	out := append([]api.ShareChange{}, shareChanges(space, shift, api.CurriculumSignal(next, before))...)
 	for i := range next.Components {
 		c := &next.Components[i]
 		for j := range shift {

@@ -84,19 +84,32 @@ func proposalResponse(s *state.State, campaign *state.Campaign, p *state.Proposa
 	}
 	if len(p.Changes) > 0 {
 		space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersionAt(p.CampaignVersion))
-		out.Changes = shareChanges(space.Space, p.Changes)
+		out.Changes = shareChanges(space.Space, p.Changes, api.CurriculumSignal(roundsAround(s, campaign, p)...))
 	}
 	return out
 }
 
+// roundsAround returns those of these rounds that the state has: the proposed one, the opened one, and the one before.
+func roundsAround(s *state.State, campaign *state.Campaign, p *state.Proposal) (rounds []*loop.Round) {
+	if p.Open != nil {
+		rounds = append(rounds, &p.Open.Round)
+	}
+	for _, number := range []int{p.Number, p.Number - 1} {
+		if r, ok := s.Round(campaign.Campaign.Name, number); ok {
+			rounds = append(rounds, &r.Decided.Round)
+		}
+	}
+	return rounds
+}
+
 // shareChanges converts the changes in the shares of a round's components to their API form. A component is named by
-// its slice, except for the curriculum and the replay of failures.
-func shareChanges(space *loop.Space, changes []loopspace.ShareChange) (out []api.ShareChange) {
+// its slice, except for the replay of failures, and for the part that follows the curriculum of the named signal.
+func shareChanges(space *loop.Space, changes []loopspace.ShareChange, signal string) (out []api.ShareChange) {
 	const fixedPointOne = 1 << 32
 	for _, change := range changes {
 		name := space.Describe(change.Slice)
 		if change.Over == loopspace.OverCurriculum {
-			name = "the curriculum"
+			name = signal
 		}
 		if change.Replay {
 			name = api.ReplayName

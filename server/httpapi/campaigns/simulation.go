@@ -240,6 +240,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	current.divide(*evidence)
 	candidate.divide(*evidence)
 	result := decide.NewSimulation(sim.space)
+	var decided []api.RoundPair
 	for range cmp.Or(rounds, api.SimulatedRounds) {
 		if err := ctx.Err(); err != nil {
 			return api.Simulation{}, err
@@ -256,10 +257,10 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 		if err := result.Add(estimator, evidence.Made, candidateRounds, currentRounds); err != nil {
 			return api.Simulation{}, err
 		}
+		decided = append(decided, api.RoundPair{Current: currentRounds[0], Candidate: candidateRounds[0]})
 	}
 
-	out, err := api.NewSimulation(sim.space, sim.campaign.Price(),
-		result, learnedEntries(sim, evidence), candidate.chain.Last[0])
+	out, err := api.NewSimulation(sim.space, sim.campaign.Price(), result, learnedEntries(sim, evidence), decided)
 	out.Evidence = evidence.Digest()
 	out.Rows = evidence.TotalRows()
 
@@ -300,6 +301,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 	result := decide.NewSimulation(sim.space)
 	candidate := sim.chain(sim.candidate)
 	var evidence *loop.Evidence
+	var decided []api.RoundPair
 	var canaryRoundNumbers []int // rounds with a canary
 
 	// Evidence is coded by its round's version of the space, so begin with the first round of the latest version.
@@ -373,10 +375,10 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 		if err := result.Add(estimator, generationTimes, candidateRounds, currentRounds); err != nil {
 			return api.Simulation{}, err
 		}
+		decided = append(decided, api.RoundPair{Current: currentRounds[0], Candidate: candidateRounds[0]})
 	}
 
-	out, err := api.NewSimulation(sim.space, sim.campaign.Price(),
-		result, learnedEntries(sim, evidence), candidate.Last[0])
+	out, err := api.NewSimulation(sim.space, sim.campaign.Price(), result, learnedEntries(sim, evidence), decided)
 	if evidence != nil {
 		out.Rows = evidence.TotalRows()
 	}

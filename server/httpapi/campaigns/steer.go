@@ -117,15 +117,22 @@ func (c *routes) respondAfterChange(ctx context.Context, name string, err error)
 // other request computes its totals again, and must be admitted again with them (C36).
 func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Campaign, error) {
 	var command state.Command
+	var checkPolicy func() error
 	var err error
 	c.View(ctx, func(s *state.State) {
 		command, err = in.command(s)
 		if err == nil {
 			err = experiments.CheckExtension(s, command.ExtendCampaign)
 		}
+		if campaign, _ := s.Campaign(in.Name); err == nil && command.ExtendCampaign.Rounds > campaign.Round {
+			command.ExtendCampaign.PolicyVersion, checkPolicy = missedRollout(ctx, s, &campaign)
+		}
 	})
 	if err != nil {
 		return api.Campaign{}, err
+	}
+	if checkPolicy != nil && checkPolicy() != nil { // as at the rollout, a campaign that cannot use a version keeps its own
+		command.ExtendCampaign.PolicyVersion = 0
 	}
 
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckExtend(command.ExtendCampaign) },

@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
@@ -226,10 +227,14 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 			return nil, err
 		}
 		if counted[source] == nil {
-			counted[source] = &codeCounts{byCodes: map[codePair]int64{}, rounds: map[int]int64{}}
+			counted[source] = &codeCounts{byCodes: map[codePair]int64{}, components: map[componentName]int64{}}
 		}
 
-		counted[source].addSample(sourceRow.Round, scenario.Codes)
+		name, err := nameOf(&sourceRow)
+		if err != nil {
+			return nil, err
+		}
+		counted[source].addSample(componentName{name.Round, name.Domain, name.Component}, scenario.Codes)
 		var content loop.Digest
 		if source.version.Import != nil {
 			if s, err := source.imported(ctx, &sourceRow); err == nil { // it was just read
@@ -249,8 +254,15 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 
 // codeCounts counts by level code. Codes are cheap to compare, but are meaningful only within one space.
 type codeCounts struct {
-	byCodes map[codePair]int64
-	rounds  map[int]int64 // samples by round
+	byCodes    map[codePair]int64
+	components map[componentName]int64
+}
+
+// componentName identifies a component of a campaign.
+type componentName struct {
+	round  int
+	domain sample.Domain
+	number int
 }
 
 // codePair is the key of a count. A share is a count of levels, divided by that of anyLevel for the same factors.
@@ -269,8 +281,8 @@ const (
 
 // addSample counts a sample under each of its levels and pairs of levels. A factor that is absent (it does not apply to
 // the sample) is known but has no level, so it counts only in the denominators. An unknown factor counts nowhere.
-func (n *codeCounts) addSample(round int, codesByFactor []loop.Code) {
-	n.rounds[round]++
+func (n *codeCounts) addSample(component componentName, codesByFactor []loop.Code) {
+	n.components[component]++
 	for f, code := range codesByFactor {
 		if code == space.Unknown {
 			continue
@@ -312,15 +324,15 @@ func (t *tally) addSource(ctx context.Context, c *routes, source *expansion, cou
 		}
 	}
 
-	for round, n := range counted.rounds {
+	for component, n := range counted.components {
 		generator := "none: " + source.version.Name + " was imported"
 		policy := "none"
 		c.View(ctx, func(s *state.State) {
 			if campaign, ok := s.Campaign(source.version.Campaign); ok && source.version.Import == nil {
 				generator = campaign.Campaign.Generator
 				policy = campaign.Campaign.Policy
-				if r, ok := s.Round(source.version.Campaign, round); ok {
-					policy = humanize.Versioned(policy, r.Decided.Round.PolicyVersion)
+				if r, ok := s.Round(source.version.Campaign, component.round); ok {
+					policy = cmp.Or(policyOf(r.Decided, component.domain, component.number), "none")
 				}
 			}
 		})

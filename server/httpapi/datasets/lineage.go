@@ -220,7 +220,7 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 		_, out.GeneratorVersion, _ = strings.Cut(sample.Generator, "@")
 		out.Gates = sample.Gates
 		out.GateSetups = addSetups(nil, s, sample.Campaign, sample.Gates)
-		out.Policy = humanize.Versioned(decided.Policy, decided.Round.PolicyVersion)
+		out.Policy = policyOf(decided, sample.Name.Domain, sample.Name.Component)
 		out.AskedFor = fmt.Sprintf("round %d of %s", sample.Name.Round, sample.Campaign)
 		out.Rows = decided.Round.EvidenceRows
 
@@ -232,6 +232,30 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 	})
 
 	return out, nil
+}
+
+// policyOf returns the policy that decided a component of a round, as NAME@VERSION. That may be a canary.
+func policyOf(decided *loop.DecidedRound, domain sample.Domain, component int) string {
+	if decided.Policy == "" { // the campaign lists its samples
+		return ""
+	}
+	version, _ := api.DecidedBy(&decided.Round, decided.Round.Find(domain, component))
+	return humanize.Versioned(decided.Policy, version)
+}
+
+// policiesOf returns the policies that decided a version's samples, in the order of its rounds.
+func policiesOf(s *state.State, d *state.DatasetVersion) (policies []string) {
+	var round state.Round
+	for _, selected := range d.Selection {
+		if round.Decided == nil || round.Decided.Round.Number != selected.Round {
+			round, _ = s.Round(d.Campaign, selected.Round)
+		}
+		if round.Decided == nil || round.Decided.Policy == "" { // the samples were imported, or listed
+			return nil
+		}
+		policies = lists.AppendUnique(policies, policyOf(round.Decided, selected.Domain, selected.Component))
+	}
+	return policies
 }
 
 // answeredCopies returns the samples that are an imported example with a person's label. Their digests include that label.

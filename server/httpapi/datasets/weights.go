@@ -3,6 +3,7 @@ package datasets
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -12,7 +13,10 @@ import (
 
 // describeDataset converts one dataset version to its API form.
 func (c *routes) describeDataset(ctx context.Context, d *state.DatasetVersion) (out api.Dataset) {
-	c.View(ctx, func(s *state.State) { out = datasetDescriber(s)(d) })
+	c.View(ctx, func(s *state.State) {
+		out = datasetDescriber(s)(d)
+		out.Policy = strings.Join(policiesOf(s, d), ", ")
+	})
 	return out
 }
 

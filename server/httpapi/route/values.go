@@ -85,11 +85,3 @@ func Review(r *state.Review) *api.Review {
 		Calibrates: r.Sample.Calibration != nil,
 	}
 }
-
-// BuiltInPolicies are the documents of the policies that campaigns may name without submitting them.
-var BuiltInPolicies = map[string]string{
-	"hone":    "# Built in: follows sample scores and failures. Every key has its default.\nname: hone\n",
-	"reward":  "# Built in.\nname: reward\nobjective: reward\n",
-	"tail":    "# Built in.\nname: tail\nobjective: tail\n",
-	"uniform": "# Built in: samples all levels equally, whatever the evidence.\nname: uniform\nstrategy: uniform\n",
-}
