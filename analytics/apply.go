@@ -220,7 +220,7 @@ func migrationSQL(old, next *layout) (statements []string) {
 
 		// These must be all the views that viewsDDL creates.
 		views := []string{
-			"class_metrics", "gaps", "drift", "_uses", "_things", "_periods", "_observations", "observed",
+			"epochs", "class_metrics", "gaps", "drift", "_uses", "_things", "_periods", "_observations", "observed",
 			"lineage", "sample_assets", "judged", "examined", "current_outcomes",
 		}
 		for _, view := range views {

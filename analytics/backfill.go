@@ -41,15 +41,17 @@ func (b *batch) backfillVersion(ctx context.Context, old, next *layout) error {
 	if old.sameShape(next) {
 		return nil
 	}
-	if err := b.adoptNewValues(ctx, next, loop.OutcomeParts, 0); err != nil {
-		return err
+	for _, kind := range lists.Filter(partKinds, loop.PartKind.HasResults) {
+		if err := b.adoptNewValues(ctx, next, kind, 0); err != nil {
+			return err
+		}
 	}
-	return b.adoptNewValues(ctx, next, loop.CorrectionParts, 0)
+	return nil
 }
 
 // backfillRows updates the rows of one kind that were inserted from a reference on.
 func (b *batch) backfillRows(ctx context.Context, l *layout, kind loop.PartKind, first uint64) error {
-	if len(l.versions) == 1 || (kind != loop.SampleParts && !hasResults(kind)) {
+	if len(l.versions) == 1 || (kind != loop.SampleParts && !kind.HasResults()) {
 		return nil
 	}
 
@@ -98,7 +100,7 @@ func (b *batch) fillEarlier(ctx context.Context, l *layout, f *loop.Factor, kind
 		first = 0
 	}
 
-	for _, table := range lists.Filter(partKinds, hasResults) {
+	for _, table := range lists.Filter(partKinds, loop.PartKind.HasResults) {
 		statement := queries.Text("fill_earlier_outcomes", l.schema, table, assignments, only, inEarlierRound)
 		if err := b.exec(ctx, statement, first); err != nil {
 			return err

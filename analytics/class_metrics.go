@@ -29,14 +29,20 @@ var classMetricsView = sqlTable{
 
 // classMetricsDDL returns the statement that creates the view class_metrics.
 func (l *layout) classMetricsDDL() string {
-	metrics := lists.Map(l.metrics, func(m metric) string {
-		return fmt.Sprintf("{metric: %s, value: %s}", literal(m.name), ident(m.sqlName))
-	})
-
 	// A factor or derived label of that name takes the place of the built-in column.
 	label := l.builtinName("label")
 	if l.current.HasColumn("label") {
 		label = "label"
 	}
-	return queries.Text("create_class_metrics", l.schema, sqlList(metrics), label, aggregate.ClassPrefix)
+	return queries.Text("create_class_metrics", l.schema, sqlList(l.metricValues()), label, aggregate.ClassPrefix)
+}
+
+// metricValues returns a [metricValue] for each metric of the space.
+func (l *layout) metricValues() []string {
+	return lists.Map(l.metrics, func(m metric) string { return metricValue(m.name, ident(m.sqlName)) })
+}
+
+// metricValue returns an SQL struct with a metric's name and value.
+func metricValue(name, expression string) string {
+	return fmt.Sprintf("{metric: %s, value: %s}", literal(name), expression)
 }

@@ -96,7 +96,7 @@ func (l *layout) tablesAndViews() []sqlTable {
 	current := currentOutcomesView
 	current.columns = l.tableColumns(loop.OutcomeParts)
 	all = append(all, current, examined, judged, lineage, sampleAssetsView, observedView, driftView, things, gapsView,
-		classMetricsView, observations, periodsView, usesView)
+		classMetricsView, epochsView, observations, periodsView, usesView)
 	for i := range all {
 		all[i].name = l.table(all[i].name)
 	}

@@ -281,7 +281,7 @@ func (group *insertGroup) insertSQL(l *layout) (string, error) {
 		m.addFactor(&l.columns[i], columnTypes)
 	}
 
-	if hasResults(kind) {
+	if kind.HasResults() {
 		for _, metric := range l.metrics {
 			// The name may have belonged to a factor when the part was written. A numeric factor is a DOUBLE too, but
 			// has a second column, of its bins.

@@ -296,6 +296,7 @@ var partTables = map[loop.PartKind]*sqlTable{
 	loop.ObservationParts: &observationsTable,
 	loop.ScoreParts:       &scoresTable,
 	loop.CorrectionParts:  &correctionsTable,
+	loop.EpochParts:       &epochOutcomesTable,
 }
 
 // partKinds are the keys of partTables, in a fixed order.
@@ -306,11 +307,7 @@ var partKinds = []loop.PartKind{
 	loop.ObservationParts,
 	loop.ScoreParts,
 	loop.CorrectionParts,
-}
-
-// hasResults reports whether a kind of part has the columns of outcomes.
-func hasResults(kind loop.PartKind) bool {
-	return kind == loop.OutcomeParts || kind == loop.CorrectionParts
+	loop.EpochParts,
 }
 
 // internalColumns are the last columns of each table in partTables.

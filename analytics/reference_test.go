@@ -90,6 +90,9 @@ func tablesOfPage(types map[string]string) string {
 	list(&driftView, "")
 	list(&gapsView, "")
 	list(&classMetricsView, "")
+	list(&epochsView, "")
+	fmt.Fprintf(&out, "### %s\n\n%s It has the columns of outcomes, and `epoch` and `figures`.\n\n",
+		epochOutcomesTable.name, epochOutcomesTable.comment)
 	list(&lineage, "")
 	list(&sampleAssetsView, "")
 	out.WriteString("## Tables of all spaces\n\n")

@@ -118,7 +118,7 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 		})
 	}
 
-	if hasResults(kind) {
+	if kind.HasResults() {
 		for _, m := range l.metrics {
 			columns = append(columns, doubleColumn(m.sqlName, "The metric "+m.name+"; NULL where it was not posted."))
 		}
@@ -159,6 +159,7 @@ func (l *layout) viewsDDL() []string {
 		queries.Text("create_drift", l.schema, l.space, space.AbsentName),
 		l.gapsDDL(),
 		l.classMetricsDDL(),
+		l.epochsDDL(),
 		createView(l.table(currentOutcomesView.name), l.currentQuery("true")),
 	}
 }
@@ -207,7 +208,7 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 		}
 	}
 
-	if hasResults(kind) {
+	if kind.HasResults() {
 		for _, n := range next.metrics {
 			if old := l.metric(n.name); old != nil {
 				m.add(n.sqlName, ident(old.sqlName))

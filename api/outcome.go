@@ -30,6 +30,7 @@ type Posted struct {
 	Late        bool   `json:"late,omitempty" doc:"True if the rows are late results of a sealed version: dated, or of a further evaluation set. They count without another seal"`
 	Corrected   int64  `json:"corrected,omitempty" doc:"How many of the accepted rows supersede sealed outcomes, for alerts, history and comparisons"`
 	Warning     string `json:"warning,omitempty" doc:"Warnings about the accepted rows, one per line: values beyond a factor's edges, ambiguous digests, several scores for one sample"`
+	Metrics     string `json:"metrics,omitempty" doc:"For rows with an epoch: the metrics of their task, separated by commas. Only these figures can be a finished model's outcomes"`
 }
 
 // OutcomeRow is one line of an NDJSON post of outcomes. A row has either a sample, or its own example and scenario.
@@ -60,6 +61,8 @@ type OutcomeRow struct {
 	// CapturedAt is the date or time at which the example was captured, and CapturedBy its source.
 	CapturedAt string `json:"captured_at,omitempty" example:"2026-12-01T08:00:00Z"`
 	CapturedBy string `json:"captured_by,omitempty" maxLength:"1024" example:"camera-7"`
+	// Epoch marks a result of an unfinished model. Either all rows of a post have one, or none has.
+	Epoch *float64 `json:"epoch,omitempty" example:"3"`
 }
 
 // MarshalJSON writes the metrics as top-level fields.

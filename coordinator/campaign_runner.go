@@ -89,6 +89,8 @@ type campaignRunner struct {
 	// reviseAfter is the earliest start of the next revised version: one that is published again, with replacements
 	// for its withdrawn samples.
 	reviseAfter time.Time
+	// waitUntil is the latest step's [leader.Step.Until].
+	waitUntil time.Time
 }
 
 // retryAfter is the initial backoff after a failed step; it doubles up to maxRetryAfter.
@@ -120,6 +122,9 @@ func (c *campaignRunner) run(ctx context.Context) error {
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.StepSucceeded(c.name) })
 			switch action {
 			case leader.Wait:
+				if !c.waitUntil.IsZero() {
+					timer = time.After(time.Until(c.waitUntil))
+				}
 			case leader.WaitBriefly:
 				timer = time.After(pollEvery)
 			default: // a step was executed, so the next may be due at once
@@ -158,6 +163,7 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 		}
 		computeStep(&models)
 	}
+	c.waitUntil = step.Until
 
 	switch step.Action {
 	case leader.CheckStop:

@@ -33,7 +33,7 @@ func (c *Coordinator) Matches(ctx context.Context, space *loop.Space, post *loop
 
 // markLate marks the posts that are late results. Only the view knows which sets a version was sealed with.
 func (c *Coordinator) markLate(ctx context.Context, command *state.Append) error {
-	areOutcomes := !command.Observed && !command.Scored
+	areOutcomes := !command.Observed && !command.Scored && !command.OfEpochs
 	if !areOutcomes || c.options.Outcomes == nil {
 		return nil
 	}

@@ -18,6 +18,7 @@ func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object 
 		command.Observed = posts[0].Kind() == loop.ObservationParts
 		command.Scored = posts[0].Kind() == loop.ScoreParts
 		command.Corrected = posts[0].Kind() == loop.CorrectionParts
+		command.OfEpochs = posts[0].Kind() == loop.EpochParts
 	}
 
 	first := uint32(0)

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
 )
@@ -23,11 +24,11 @@ import (
 // decodeArrow reads an Arrow IPC stream with one column per row field, factor and metric. It returns the reader's
 // error, errTooManyRows, or a *malformedError. A panic in the Arrow library becomes a *malformedError.
 func decodeArrow(r io.Reader, b *builder) (err error) {
-	// A valid stream has at most one column per field, factor and metric. The 16 more leave room for extra columns.
+	// A valid stream has at most one column per field, factor and metric. The others may be figures.
 	messages := &messageReader{
 		r:          r,
 		maxRows:    int64(b.maxRows),
-		maxColumns: len(b.fields) + len(b.factorNames) + len(b.metricSet.names) + 16,
+		maxColumns: len(b.fields) + len(b.factorNames) + len(b.metricSet.names) + maxFigures,
 		allocator:  &limitedAllocator{budget: b.maxDecompressed(), charge: b.charge},
 		scratch:    scratch{charge: b.charge},
 	}
@@ -104,6 +105,7 @@ const (
 	fieldKind
 	factorKind
 	metricKind
+	figureKind
 )
 
 // indexColumnPrefix is the prefix of the name that pandas gives an unnamed index.
@@ -115,7 +117,12 @@ type columnBinder struct {
 	b                  *builder
 	seen               map[string]bool
 	hasThresholdMetric bool // whether a metric with a failure threshold has a column
+	hasFigures         bool // whether the rows are the figures of epochs, so that a column may have any name
 	invalid            bool
+}
+
+func newColumnBinder(b *builder, names []string) *columnBinder {
+	return &columnBinder{b: b, seen: map[string]bool{}, hasFigures: b.hasFigureColumns(names)}
 }
 
 func (cb *columnBinder) addError(name string, format string, args ...any) {
@@ -134,6 +141,8 @@ func (cb *columnBinder) resolve(name string) (c column, known bool) {
 		cb.hasThresholdMetric = cb.hasThresholdMetric || b.metricSet.all[index].Fail != nil
 	} else if index, ok := b.fields[name]; ok && index != b.scenarioIndex {
 		c = column{name, fieldKind, index} // a table has a column per factor, and so no scenario object
+	} else if cb.hasFigures {
+		c = column{name: name, kind: figureKind}
 	} else {
 		cb.invalid = true
 		if b.errs.countIfFull() { // the error will not be listed, so skip the costly suggestion
@@ -162,7 +171,7 @@ func (cb *columnBinder) checkRequired(booleanDescription string) bool {
 				cb.addError(name, "missing (scores have the columns sample and score)")
 			}
 		}
-	case b.isObservations(): // no column is required
+	case b.isObservations(), cb.hasFigures: // no column is required
 	case b.metricSet.criterion != nil: // what is required depends on the row
 	default:
 		cb.checkOutcomeColumns(booleanDescription)
@@ -194,7 +203,7 @@ func (cb *columnBinder) checkOutcomeColumns(booleanDescription string) {
 // errors and returns nil.
 func bindSchema(schema *arrow.Schema, b *builder) []column {
 	columns := make([]column, schema.NumFields())
-	binder := columnBinder{b: b, seen: map[string]bool{}}
+	binder := newColumnBinder(b, lists.Map(schema.Fields(), func(f arrow.Field) string { return f.Name }))
 	for i, field := range schema.Fields() {
 		if strings.HasPrefix(field.Name, indexColumnPrefix) {
 			continue
@@ -217,6 +226,11 @@ func bindSchema(schema *arrow.Schema, b *builder) []column {
 	return columns
 }
 
+// isNumeric reports whether a column that is no factor holds numbers.
+func (c *column) isNumeric(b *builder) bool {
+	return c.kind == metricKind || c.kind == figureKind || b.isNumeric(c.index)
+}
+
 // typeMismatch returns "" if the column accepts the type, and otherwise describes the accepted types.
 func (c *column) typeMismatch(kind arrow.DataType, b *builder) (allowed string) {
 	var fits bool
@@ -227,7 +241,7 @@ func (c *column) typeMismatch(kind arrow.DataType, b *builder) (allowed string) 
 	case c.kind == factorKind, c.kind == fieldKind && b.isClass(c.index):
 		fits = isText(kind) || isNumber(kind) || kind.ID() == arrow.BOOL
 		allowed = "text, a dictionary of text, numbers or booleans"
-	case c.kind == metricKind || b.isNumeric(c.index):
+	case c.isNumeric(b):
 		fits = isNumber(kind)
 		allowed = "numbers"
 	case b.columns[c.index].Type == loop.OutcomeTruth:
@@ -301,6 +315,8 @@ func (b *builder) setCell(col *column, cells *cellReader, row int) {
 		b.setFieldCell(col, cells, row)
 	case col.kind == metricKind:
 		b.setMetric(col.index, cells.number(row))
+	case col.kind == figureKind:
+		b.addFigure(col.name, cells.number(row))
 
 	// The column is a factor.
 	case cells.text != nil:

@@ -43,7 +43,7 @@ func decodeCSV(r io.Reader, b *builder) error {
 
 	names = slices.Clone(names) // the reader reuses its slice
 
-	binder := columnBinder{b: b, seen: map[string]bool{}}
+	binder := newColumnBinder(b, names)
 	columns := make([]column, len(names))
 	for i, name := range names {
 		columns[i], _ = binder.resolve(name)
@@ -104,11 +104,13 @@ func (b *builder) setCSVCell(c *column, text string) {
 	switch {
 	case c.kind == factorKind:
 		b.setCSVLevel(c.index, text, number, isNumber)
-	case isNumber && math.IsNaN(number) && (c.kind == metricKind || b.isNumeric(c.index)):
+	case isNumber && math.IsNaN(number) && c.isNumeric(b):
 	// Tables write a missing number as NaN.
 	case isNumber && c.kind == metricKind:
 		b.setMetric(c.index, number)
-	case c.kind == metricKind:
+	case isNumber && c.kind == figureKind:
+		b.addFigure(c.name, number)
+	case c.kind == metricKind, c.kind == figureKind:
 		b.draft.hasThresholdMetric = true // counts as given
 		reportNot("a number")
 	case b.isNumeric(c.index):

@@ -12,6 +12,9 @@
 // and the log is the cluster's Raft log. A builder validates the rows of one post, and its draft is the row that is
 // being decoded. To charge a post is to count memory against its limit. References such as C10 are to docs/rules.md.
 //
+// Rows with an epoch are results of an unfinished model. They are validated like outcomes, but stored in parts of their
+// own, so that no round, alert or seal sees them.
+//
 // # What it owns
 //
 // The row encodings (NDJSON, JSON, Arrow IPC streams, Parquet and CSV); validation of rows against their space and, if

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 
 	"encoding/json/jsontext"
@@ -131,11 +132,24 @@ func (b *builder) readMember(d *rowDecoder, key []byte) error {
 	if f, isFactor := b.factors[string(key)]; isFactor { // a flat row, with factors outside the scenario object
 		return b.readFactor(d, f)
 	}
-	if b.invalidateAndCanList() { // the message is built only if it will be listed
-		name := string(key)
-		b.addError(shortName(name), nil, "%s", b.unknownColumn(name, b.fieldNames()))
+	return b.readUnknownMember(d, string(key))
+}
+
+// readUnknownMember reads the value of a key that names no row field, metric or factor. A number may be a figure.
+func (b *builder) readUnknownMember(d *rowDecoder, name string) error {
+	kind := d.PeekKind()
+	if !b.takesEpochs() || (kind != '0' && kind != 'n') {
+		b.addUnknownColumn(name)
+		return d.SkipValue()
 	}
-	return d.SkipValue()
+
+	value, err := d.ReadValue()
+	number := math.NaN()
+	if kind == '0' {
+		number = numberOf(value)
+	}
+	b.addFigure(name, number)
+	return err
 }
 
 // shortName truncates a name from the client for use in a message.

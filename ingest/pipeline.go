@@ -95,6 +95,9 @@ func (in *Ingest) processPost(
 	if err != nil {
 		return nil, err
 	}
+	if b.outcomes[0].Epoch != nil {
+		posted.Metrics = strings.Join(b.metricSet.names, ",")
+	}
 	if posted.DuplicateOf == 0 {
 		posted.Warning = strings.TrimSpace(posted.Warning + "\n" + warning)
 	}
@@ -210,6 +213,7 @@ func (in *Ingest) readBody(ctx context.Context, b *builder, evalSet string, r *b
 	// The whole body was decoded. Check the rows as a set, and then look up the samples that they refer to.
 	b.checkCounts()
 	b.checkClassRows()
+	b.checkEpochs()
 	if p := errs.problem(); p != nil {
 		return p
 	}

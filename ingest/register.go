@@ -19,12 +19,12 @@ const Path = "/v1/outcomes"
 // as a stream, which huma's typed operations cannot do, so the operation is
 // described by hand and served through the adapter.
 func (in *Ingest) Register(server huma.API) {
-	row := rowSchema[api.OutcomeRow](server, loop.OutcomeColumns)
+	row := rowSchema[api.OutcomeRow](server, loop.EpochColumns)
 	// Metrics are declared per space, so the schema cannot list them by name.
 	row.AdditionalProperties = &huma.Schema{
 		Type:        huma.TypeNumber,
 		Nullable:    true,
-		Description: "A metric of the post's task",
+		Description: "A metric of the post's task or, in a row with an epoch and without an example, any figure",
 	}
 
 	op := &huma.Operation{
@@ -35,6 +35,7 @@ func (in *Ingest) Register(server huma.API) {
 			"a rejection lists the invalid rows, so that the others can be resent. " +
 			"An example may be posted again, for instance by a restarted job: when the version is sealed, the last row of each counts. " +
 			"After the seal, a different result is stored as a correction, and dated rows of new examples are late results. " +
+			"Rows with an epoch form the learning curve, and do not count for the seal; post the finished model's rows without one. " +
 			"After a 503 or no response, retry the post with the same Idempotency-Key: it counts once. " +
 			"A key is remembered for at least the next million posts. " +
 			"If the eval set is a version of an imported dataset, each row's example must belong to it, and its scenario is filled in. " +

@@ -30,6 +30,19 @@ func (b *builder) endOutcome() {
 	out.Source = space.SourceTarget // an example counts as drawn from the target distribution
 	b.copyNonNumeric()
 
+	if b.describesNoExample() {
+		if d.raw[epochIndex].Known {
+			b.endFigures()
+			return
+		}
+		if b.rejectUndeclaredTotal() {
+			return
+		}
+	}
+	for _, f := range d.figures {
+		b.addUnknownColumn(f.name)
+	}
+
 	// A row names an example, a sample or both. The source of a sample is filled in later, by resolve.
 	sample := d.raw[sampleIndex].Text
 	if sample != "" {
@@ -55,22 +68,10 @@ func (b *builder) endOutcome() {
 	out.Correct = d.raw[correctIndex].Truth
 	out.Unseen = d.raw[unseenIndex].Truth
 
-	// Check the range of each number, and copy it.
 	for i := range d.raw {
-		if !d.raw[i].Known || !b.isNumeric(i) {
-			continue
+		if d.raw[i].Known && b.isNumeric(i) {
+			b.copyNumber(i)
 		}
-
-		c := &b.columns[i]
-		v := &d.raw[i]
-		maxMagnitude := float64(c.Most)
-		if !(math.Abs(v.Number) <= maxMagnitude) { // also rejects NaN
-			b.addError(c.Name, jsonSafe(v.Number),
-				"%v is not a %s (finite, at most %v either way; null where there is none)",
-				v.Number, c.Name, maxMagnitude)
-			continue
-		}
-		c.Set(out, *v)
 	}
 
 	switch out.Origin {
@@ -86,6 +87,20 @@ func (b *builder) endOutcome() {
 		out.NewValues = b.encodeNewValues()
 	}
 	b.appendRow()
+}
+
+// copyNumber copies a number of the draft into its row, if the number is within its column's range.
+func (b *builder) copyNumber(index int) {
+	c := &b.columns[index]
+	v := b.draft.raw[index]
+	maxMagnitude := float64(c.Most)
+	if !(math.Abs(v.Number) <= maxMagnitude) { // also rejects NaN
+		b.addError(c.Name, jsonSafe(v.Number),
+			"%v is not a %s (finite, at most %v either way; null where there is none)",
+			v.Number, c.Name, maxMagnitude)
+		return
+	}
+	c.Set(&b.draft.out, v)
 }
 
 // copyNonNumeric copies the draft's non-numeric values into its row, except for input-only columns (Said).

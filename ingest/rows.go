@@ -71,6 +71,8 @@ type draft struct {
 	invalid            bool // whether the row has a validation error
 	// newValues holds the values that match no level of the space, by factor name.
 	newValues map[string]string
+	// figures holds the numbers of unknown names.
+	figures []figure
 }
 
 // builder validates drafts against a space and turns them into outcomes. All decoders fill its draft, so a row means
@@ -162,9 +164,9 @@ const rowBytes = int64(unsafe.Sizeof(loop.Outcome{}))
 // observationBytes is the additional size of an observation.
 const observationBytes = int64(unsafe.Sizeof(loop.Observation{}))
 
-// newBuilder returns a builder of outcomes. task is nil if the space declares no tasks.
+// newBuilder returns a builder of outcomes, which may have an epoch. task is nil if the space declares no tasks.
 func newBuilder(space *loop.Space, task *loopspace.Task, errs *validationErrors, maxRows int) *builder {
-	return newBuilderOf(loop.OutcomeColumns, space, task, errs, maxRows)
+	return newBuilderOf(loop.EpochColumns, space, task, errs, maxRows)
 }
 
 // newBuilderOf returns a builder of rows with the given columns. It records validation errors in errs.
@@ -251,7 +253,7 @@ func (b *builder) begin(line int) error {
 	}
 
 	// Keep the slices, and zero every other field.
-	*d = draft{line: line, raw: d.raw, codes: d.codes, values: d.values, metrics: d.metrics}
+	*d = draft{line: line, raw: d.raw, codes: d.codes, values: d.values, metrics: d.metrics, figures: d.figures[:0]}
 	return nil
 }
 

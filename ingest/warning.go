@@ -65,7 +65,7 @@ func (b *builder) warnings() string {
 			fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).",
 				b.ambiguous))
 	}
-	mayBeIntended := func(o loop.Outcome) bool { return isRealExample(&o) || !o.Sample.IsZero() }
+	mayBeIntended := func(o loop.Outcome) bool { return isRealExample(&o) || !o.Sample.IsZero() || o.Epoch != nil }
 	if b.observedBy != "" && !slices.ContainsFunc(b.outcomes, mayBeIntended) {
 		lines = append(lines, "No row is a real example, so none counts as an observation of deployment.")
 	}

@@ -110,16 +110,12 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 		fields = append(fields, f)
 	}
 
-	if hasMetrics(kind) {
+	if kind.HasResults() {
 		for _, m := range space.Metrics() {
 			metrics = append(metrics, orNull(doubles(m.Name)))
 		}
 	}
 	return withFactors(fields, space, metrics...)
-}
-
-func hasMetrics(kind loop.PartKind) bool {
-	return kind == loop.OutcomeParts || kind == loop.CorrectionParts
 }
 
 // posted writes the columns of postedFields, except factors and metrics.
@@ -387,7 +383,7 @@ func (l *Lake) WriteOutcomes(
 		if err != nil {
 			return err
 		}
-		if !hasMetrics(kind) {
+		if !kind.HasResults() {
 			return nil
 		}
 		return c.metrics(metrics, r.Metrics)

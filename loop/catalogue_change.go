@@ -30,6 +30,8 @@ const (
 	ScoreParts PartKind = "scores"
 	// CorrectionParts hold results that supersede sealed outcomes. They have the columns of outcomes.
 	CorrectionParts PartKind = "corrections"
+	// EpochParts hold the results of unfinished models, which only learning curves use: see [EpochColumns].
+	EpochParts PartKind = "epoch_outcomes"
 )
 
 // Change is one entry of the replicated catalogue. A view applies all of them in order,

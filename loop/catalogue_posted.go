@@ -44,6 +44,8 @@ func (o *Outcome) Kind() PartKind {
 		return ObservationParts
 	case o.Scored:
 		return ScoreParts
+	case o.Epoch != nil:
+		return EpochParts
 	case o.Correction:
 		return CorrectionParts
 	default:
@@ -56,6 +58,8 @@ func PostedColumns(kind PartKind) []OutcomeColumn {
 	switch kind {
 	case OutcomeParts, CorrectionParts:
 		return OutcomeColumns
+	case EpochParts:
+		return EpochColumns
 	case ObservationParts:
 		return ObservationColumns
 	case ScoreParts:
@@ -63,4 +67,9 @@ func PostedColumns(kind PartKind) []OutcomeColumn {
 	default:
 		return nil
 	}
+}
+
+// HasResults reports whether a kind of part has the columns of outcomes, and the metrics of its space.
+func (kind PartKind) HasResults() bool {
+	return kind == OutcomeParts || kind == CorrectionParts || kind == EpochParts
 }

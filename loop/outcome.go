@@ -8,10 +8,11 @@ import (
 	"hone/loop/space"
 )
 
-// Outcome is one posted row. The type serves three kinds of row:
+// Outcome is one posted row. The type serves four kinds of row:
 //
 //	Kind         Marked by        Content
-//	outcome      neither mark     a model's result on one example: Correct, Loss, Metrics, Reward and so on
+//	outcome      no mark          a model's result on one example: Correct, Loss, Metrics, Reward and so on
+//	epoch        Epoch != nil     an unfinished model's outcome, or its figures for a whole set
 //	score        Scored           the Score of the training sample Sample
 //	observation  Observed != nil  a Scenario that was seen in deployment
 type Outcome struct {
@@ -60,6 +61,8 @@ type Outcome struct {
 	Reward, RewardSpread *float64
 	// Observed is set if the row is an observation, a scenario seen in deployment, instead of an outcome.
 	Observed *Observation
+	// Epoch is set if the row is a result of an unfinished model.
+	Epoch *Epoch
 	// NewValues is a JSON object with the levels that the space lacked, by factor, or empty.
 	NewValues string
 	// CapturedAt is when the example was captured, in microseconds since 1970 UTC, or 0 if that is unknown. CapturedBy

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"hone/coordinator/state"
 	"hone/internal/evalset"
@@ -43,23 +44,25 @@ type orderedVersion struct {
 	*state.ModelVersion
 	// round is the latest round that it was trained on or, without a record, that any version sealed before it was.
 	round int
-	// isLate is set if a version that was trained on a later round was sealed before it. In a campaign without a last
-	// round, the same round suffices, because a second version of it opens no round.
+	// isLate is set if a version that was trained on the same or a later round was sealed before it.
 	isLate bool
 }
 
-// ordered returns the versions of a line that count, by the round that they were trained on, and then by sealing.
+// ordered returns the versions of a line that count, by the round that they were trained on, and then by sealing. It
+// omits the early epochs that a later one has followed.
 func (m *Models) ordered(s *state.State, line string) []orderedVersion {
 	sealed := m.inSealingOrder(s, line)
-	versions := make([]orderedVersion, len(sealed))
-	campaign, exists := s.CampaignSpec(m.Campaign)
-	hasNoLastRound := exists && campaign.SamplesPerRound > 0
+	versions := make([]orderedVersion, 0, len(sealed))
 	latestRound := 0
-	for i := range sealed {
+	for i, until := range state.UnfinishedUntil(sealed) {
+		if until == state.Superseded {
+			continue
+		}
 		recorded := s.TrainedRounds(&sealed[i])[m.Campaign]
 		round := cmp.Or(recorded, latestRound)
-		isRepeat := hasNoLastRound && recorded > 0 && recorded == latestRound
-		versions[i] = orderedVersion{ModelVersion: &sealed[i], round: round, isLate: round < latestRound || isRepeat}
+		isRepeat := recorded > 0 && recorded == latestRound
+		isLate := round < latestRound || isRepeat
+		versions = append(versions, orderedVersion{ModelVersion: &sealed[i], round: round, isLate: isLate})
 		latestRound = max(latestRound, round)
 	}
 
@@ -139,8 +142,8 @@ func (m *Models) isTrainedBefore(s *state.State, v *state.ModelVersion, round in
 //
 // Neither sealing nor publishing changes the catalogue, so sequences alone cannot order the two. If outcomes were
 // posted after the publication, the version has a later sequence; otherwise only its time is later. In either case it
-// must differ from the newest version from which the latest round was decided. A campaign without a last round also
-// passes over a version that was trained on an earlier round.
+// must differ from the newest version from which the latest round was decided. A version that was trained on an
+// earlier round opens none.
 func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, models *Models) (lines []string) {
 	if campaign.Campaign.Advance == loop.AdvancePublished {
 		return nil
@@ -171,7 +174,7 @@ func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, mode
 			laterByTime := newest.Sequence == publishedSequence && newest.At > publishedAt
 			usedVersion, wasUsed := used[source.ModelLine]
 			isUnused := !wasUsed || newest.Version != usedVersion
-			isOutdated := campaign.Campaign.SamplesPerRound > 0 && models.isTrainedBefore(s, newest, campaign.Round)
+			isOutdated := models.isTrainedBefore(s, newest, campaign.Round)
 			if (laterBySequence || laterByTime) && isUnused && !isOutdated {
 				continue
 			}
@@ -181,4 +184,21 @@ func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, mode
 	}
 
 	return lines
+}
+
+// UnfinishedTraining returns a model version that is probably an early epoch, and the time until which a campaign waits
+// for the next. It returns "" if the campaign waits for no such training.
+func UnfinishedTraining(s *state.State, c *loop.Campaign, models *Models, now time.Time) (string, time.Time) {
+	if c.Advance == loop.AdvancePublished {
+		return "", time.Time{}
+	}
+	for _, source := range c.LearnFrom {
+		sealed := models.inSealingOrder(s, source.ModelLine)
+		if n := len(sealed); n > 0 {
+			if until := time.UnixMicro(state.UnfinishedUntil(sealed)[n-1]); now.Before(until) {
+				return source.ModelLine + "@" + sealed[n-1].Version, until
+			}
+		}
+	}
+	return "", time.Time{}
 }

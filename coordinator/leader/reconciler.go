@@ -44,7 +44,7 @@ type Action int
 
 // Actions. After all but the first two the caller asks for the next step at once.
 const (
-	// Wait: do nothing until the campaign or a model changes (see [Touched]).
+	// Wait: do nothing until the campaign or a model changes (see [Touched]), or until Step.Until.
 	Wait Action = iota
 	// WaitBriefly: like Wait, but poll again soon, because the end of a lease is not a log entry.
 	WaitBriefly
@@ -73,7 +73,9 @@ type Step struct {
 	Round  *state.Round
 	Domain sample.Domain
 	// Revises is the version to publish again with replacements; 0 for none.
-	Revises   int
+	Revises int
+	// Until ends a Wait, unless it is zero.
+	Until     time.Time
 	GiveUp    *state.GiveUp
 	StopCheck *StopCheck
 	Proposal  Proposal
@@ -229,8 +231,14 @@ func (c *Reconciler) towardsNextRound(s *state.State, step Step, models *Models,
 
 	// Wait until every model line has a version that was sealed, which means that its evaluation is complete, after the
 	// round was published.
-	if awaitsModel(s, c.name, &round) && len(Unsealed(s, &campaign, &round, models)) > 0 {
-		return step
+	if awaitsModel(s, c.name, &round) {
+		if len(Unsealed(s, &campaign, &round, models)) > 0 {
+			return step
+		}
+		if epoch, until := UnfinishedTraining(s, campaign.Campaign, models, now); epoch != "" {
+			step.Until = until
+			return step
+		}
 	}
 	if len(AwaitedPhotographs(s, &campaign, &round)) > 0 {
 		return step

@@ -422,6 +422,8 @@ type Append struct {
 	Scored bool `cbor:"4,keyasint,omitempty"`
 	// Corrected is set if the rows are corrections of sealed outcomes. They do not count among a version's rows.
 	Corrected bool `cbor:"5,keyasint,omitempty"`
+	// OfEpochs is set if the rows are results of unfinished models. They change no model version.
+	OfEpochs bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Posted is one post and its rows in the part; the rows of all posts together

@@ -329,7 +329,7 @@ func (s *State) planRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Ref
 		switch part.Kind {
 		case loop.SampleParts:
 			samples += n
-		case loop.ObservationParts, loop.CorrectionParts:
+		case loop.ObservationParts, loop.CorrectionParts, loop.EpochParts:
 			d.Rows += n
 		case loop.OutcomeParts, loop.ScoreParts:
 			key := counter{deleted.Model, part.Kind == loop.ScoreParts}

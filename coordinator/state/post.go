@@ -26,7 +26,7 @@ func (s *State) appendPart(c *Append) Event {
 	var void []uint32
 	for i := range c.Posts {
 		p := &c.Posts[i]
-		results[i] = s.judgePost(p)
+		results[i] = s.judgePost(p, c.OfEpochs)
 		if results[i].Refused != nil || results[i].DuplicateOf != 0 {
 			void = appendRows(void, p.FirstRow, p.Rows)
 			continue
@@ -45,23 +45,29 @@ func (s *State) appendPart(c *Append) Event {
 
 		if c.Corrected {
 			s.mutableVersion(p.Post.ModelLine, p.Post.Version).LateSequence = sequence
-		} else if !c.Observed {
+		} else if !c.Observed && !c.OfEpochs {
 			s.countRows(ModelName{p.Post.ModelLine, p.Post.Version}, space, c.Scored, int64(p.Rows))
 			s.countLateRows(ModelName{p.Post.ModelLine, p.Post.Version}, int64(p.Rows), sequence)
 		}
 	}
 
 	if anyAccepted {
-		kind := modelParts(c.Scored)
-		if c.Observed {
-			kind = loop.ObservationParts
-		}
-		if c.Corrected {
-			kind = loop.CorrectionParts
-		}
-		s.addChange(loop.Change{Part: newPart(kind, space, c.Part, void)})
+		s.addChange(loop.Change{Part: newPart(c.Kind(), space, c.Part, void)})
 	}
 	return Appended{Posts: results}
+}
+
+// Kind returns the kind of the command's part.
+func (c *Append) Kind() loop.PartKind {
+	switch {
+	case c.Corrected:
+		return loop.CorrectionParts
+	case c.Observed:
+		return loop.ObservationParts
+	case c.OfEpochs:
+		return loop.EpochParts
+	}
+	return modelParts(c.Scored)
 }
 
 // modelParts returns the part kind for scores or for outcomes.
@@ -80,8 +86,9 @@ func (v *ModelVersion) count(scores bool) *uint64 {
 	return &v.Rows
 }
 
-// judgePost returns the result of a post that is repeated or must be rejected, and the zero value for any other.
-func (s *State) judgePost(posted *Posted) PostResult {
+// judgePost returns the result of a post that is repeated or must be rejected, and the zero value for any other. A seal
+// does not close a version's epochs, so that a restarted job can post them again.
+func (s *State) judgePost(posted *Posted, isOfEpochs bool) PostResult {
 	p := &posted.Post
 	if use, ok := s.keys.find(keyOf(p)); ok {
 		if use.body != [keyBytes]byte(p.Body[:keyBytes]) {
@@ -93,7 +100,7 @@ func (s *State) judgePost(posted *Posted) PostResult {
 
 	v, _ := s.Model(p.ModelLine, p.Version)
 	isLate := posted.AfterSeal != nil && *posted.AfterSeal == v.Sequence
-	if v.Sealed && !isLate {
+	if v.Sealed && !isLate && !isOfEpochs {
 		return PostResult{Refused: refused(Conflict, "model",
 			"%s@%s is sealed", p.ModelLine, p.Version).
 			remedy("post outcomes of another version; late results of this model need an evaluation set with a new name, or captured_at")}
@@ -111,6 +118,9 @@ func (s *State) checkAppend(c *Append) *Refused {
 	}
 	if c.Corrected && (c.Observed || c.Scored) {
 		return refused(Invalid, "posts", "only outcomes have corrections")
+	}
+	if c.OfEpochs && (c.Observed || c.Scored || c.Corrected) {
+		return refused(Invalid, "posts", "only outcomes have epochs")
 	}
 	if r := s.admitObject("part", &c.Part); r != nil {
 		return r

@@ -73,6 +73,8 @@ const (
 	CorrectingBoxes = 13
 	// RollingOut adds the Rollout of policy versions, PutPolicy.Switch and ExtendCampaign.PolicyVersion.
 	RollingOut = 13
+	// PostingEpochs adds Append.OfEpochs.
+	PostingEpochs = 13
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -125,6 +127,8 @@ func (c *Command) RequiredVersion() int {
 	case c.PutPolicy != nil && (c.PutPolicy.Rollout != nil || len(c.PutPolicy.Switch) > 0),
 		c.ExtendCampaign != nil && c.ExtendCampaign.PolicyVersion != 0:
 		return RollingOut
+	case c.Append != nil && c.Append.OfEpochs:
+		return PostingEpochs
 	}
 	return MinimumVersion
 }

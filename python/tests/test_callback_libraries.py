@@ -49,11 +49,11 @@ def launch(parts, tmp_path, monkeypatch):
 
 
 def steps(server, line):
-    """The step and the sets of each version, all of which must be sealed."""
+    """The step and the sets of each version, all of which must be sealed. A training's version names no step."""
     sets = {}
     for version, eval_set in sorted(posted(server, line)):
         assert server.client.sealed(f"{line}@{version}")
-        sets.setdefault(version, [version.rpartition(".")[2]]).append(eval_set)
+        sets.setdefault(version, [version.partition(".")[2] or "trained"]).append(eval_set)
     return sorted(map(" ".join, sets.values()))
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import hone
-from fake_trainer import evaluate, with_callback
+from fake_trainer import evaluate, train, with_callback
 from hone._trainers import destinations, outbox, waiting
 from hone._trainers.figures import select
 from parts import FIGURES, posted, with_space
@@ -57,6 +57,32 @@ def test_an_unusable_evaluation_is_reported(parts, flush, caplog, *, metrics, wh
     assert "was not posted" in caplog.text
     assert cause in caplog.text
     assert not posted(parts, "unusable")
+
+
+def curve(server, line):
+    query = f"SELECT epoch, value FROM parts.epochs WHERE model_line = '{line}' AND class IS NULL ORDER BY ALL"
+    return [(row["epoch"], row["value"]) for row in server.client.sql(query)]
+
+
+@pytest.mark.parametrize(
+    ("line", "last", "best", "finished"),
+    [("last", 0.3, None, [0.3]), ("best", 0.3, 0.5, [0.5]), ("diverged", math.nan, None, [])],
+)
+def test_a_training_is_one_version_with_a_curve(parts, flush, *, line, last, best, finished):
+    train(with_callback(space="parts", model=f"{line}-epoch", server=parts.url), [0.1, 0.5, last], best)
+    flush()
+
+    assert [figures["(whole set)"] for figures in posted(parts, f"{line}-epoch").values()] == finished
+    assert curve(parts, f"{line}-epoch") == [(1, 0.1), (2, 0.5), (3, last)][: 3 if finished else 2]
+
+
+def test_a_run_gets_the_curve_of_its_training(parts, flush):
+    with hone.Run(parts.url, space="parts", model="curved@1") as run:
+        train(with_callback(run=run), [0.1, 0.6])
+    flush()
+
+    assert posted(parts, "curved") == {("1", "validation"): FIGURES}
+    assert curve(parts, "curved") == [(1, 0.1), (2, 0.6)]
 
 
 def test_other_data_do_not_count_as_the_validation_set(parts, flush):

@@ -312,7 +312,7 @@ def test_threads_that_log_for_several_sets() -> None:
     cut = run._enqueue_batch
     batches = []
 
-    def spy(where: tuple[str, str], *, bounded: bool = True) -> None:
+    def spy(where, *, bounded: bool = True) -> None:
         batches.append(run._open_batches[where])
         cut(where, bounded=bounded)
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"time"
 
 	"hone/coordinator/state"
 	"hone/internal/lists"
@@ -18,7 +19,8 @@ type Line struct {
 	// Space is the newest version, which was stored at SpaceAt.
 	Space   *loop.Space
 	SpaceAt int64
-	// Versions are the sealed versions, in the order of their first seals. Open are the others that have outcomes.
+	// Versions are the sealed versions, in the order of their first seals, except for early epochs. Open are the
+	// others that have outcomes.
 	Versions, Open []Version
 	// Unsealed has the names of the recent versions in Open.
 	Unsealed []string
@@ -88,7 +90,9 @@ func inSpaces(s *state.State, campaigns []state.Campaign, line *state.ModelLine)
 func (l *Line) addVersions(s *state.State, line *state.ModelLine, campaigns []state.Campaign) {
 	isOfSpace := lists.Set(lists.Map(campaigns, func(c state.Campaign) string { return c.Campaign.Name }))
 	hasTrained := map[string]bool{}
-	for _, v := range slices.Concat(line.Sealed, line.Open) {
+	unfinishedUntil := state.UnfinishedUntil(line.Sealed)
+	now := time.Now().UnixMicro()
+	for i, v := range slices.Concat(line.Sealed, line.Open) {
 		rows, isHere := l.rowsOf(&v)
 		next := Version{rows: rows, lateSequence: v.LateSequence}
 		next.Name = v.Version
@@ -102,7 +106,7 @@ func (l *Line) addVersions(s *state.State, line *state.ModelLine, campaigns []st
 		switch {
 		case !isHere || v.PlannedSeeds > 0 || s.IsArm(next.Campaign):
 			continue
-		case v.Sealed:
+		case v.Sealed && unfinishedUntil[i] <= now:
 			next.At = cmp.Or(v.FirstSealedAt, v.At)
 			next.Sequence = v.Sequence
 			l.Versions = append(l.Versions, next)

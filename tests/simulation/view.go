@@ -198,7 +198,7 @@ func (v *view) addPart(w *world, c *loop.Change) {
 				v.posts[id]++
 			}
 		}
-	case loop.VerdictParts, loop.ObservationParts, loop.ScoreParts, loop.CorrectionParts:
+	case loop.VerdictParts, loop.ObservationParts, loop.ScoreParts, loop.CorrectionParts, loop.EpochParts:
 	}
 }
 

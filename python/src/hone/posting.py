@@ -21,6 +21,7 @@ from ._utils.ranks import Ranks
 from .errors import HoneError, Mistake, Unavailable, log
 
 LOGGED_REJECTIONS = 3  # rejections that are logged
+IDLE_SECONDS = 2.0  # without a batch to post, after which the rows of epochs are posted, so that curves stay current
 TOO_LARGE = 413  # from the server, or a proxy in front of it
 _CLOSED = HoneError("the run was closed")  # returned by _post in place of a rejection
 
@@ -36,9 +37,16 @@ class Batch:
     eval_set: str
     scores: bool = False
     """Whether the rows are sample scores, and not outcomes."""
+    epochs: bool = False
+    """Whether the rows have an epoch."""
     first: int = 0
     spooled: list[Callable[[], bytes]] = field(default_factory=list)
     """In place of ``rows``: functions that each read several lines from a spool, which is temporary storage."""
+
+    @property
+    def row_name(self) -> str:
+        """What a message calls one of the rows. Each kind is numbered on its own."""
+        return "score" if self.scores else "epoch row" if self.epochs else "row"
 
     def body(self) -> bytes:
         """The rows as NDJSON."""
@@ -85,6 +93,7 @@ class Posting:
         self._sealed_before = False  # whether the server has said that the version is already sealed
         self._late = False  # whether it has accepted rows as late results of a sealed version
         self._corrected = False  # whether it has accepted corrections, as from a job that restarted after its seal
+        self._metrics: dict[str, list[str]] = {}  # by task, as the server has named them for its epochs
         self._warned: set[str] = set()
         self._rejections = 0
         self._first_rejection: HoneError | None = None
@@ -94,13 +103,17 @@ class Posting:
         """The posting thread's loop, which ends when the run is closed."""
         while True:
             with self._changed:
-                self._changed.wait_for(lambda: self._queue or self._closed)
+                while not self._changed.wait_for(lambda: self._queue or self._closed, IDLE_SECONDS):
+                    self._on_idle()
                 if self._closed:
                     return
                 batch = self._queue[0]
 
             if not self._post_in_parts(batch):
                 return
+
+    def _on_idle(self) -> None:
+        """Is called, with the lock held, when nothing has been queued for a while."""
 
     def _post_in_parts(self, batch: Batch) -> bool:
         """Posts the first batch of the queue, and removes it. Returns False if the run is closed meanwhile.
@@ -121,7 +134,7 @@ class Posting:
                 if rejection is None and part.scores:
                     self.posted_scores += len(part.places)
                 elif rejection is None:
-                    self.posted += len(part.places)
+                    self.posted += 0 if part.epochs else len(part.places)
                 elif rejection.status == TOO_LARGE and len(part.rows) > 1:
                     half = len(part.rows) // 2
                     pending += [part.cut(half, None), part.cut(0, half)]
@@ -132,7 +145,7 @@ class Posting:
 
                 if not pending:
                     self._queue.popleft()
-                    self._queued_rows -= 0 if batch.scores else len(batch.rows)  # scores do not count
+                    self._queued_rows -= len(batch.rows)  # spooled rows do not count
 
                 self._replies += 1
                 self._changed.notify_all()
@@ -172,7 +185,9 @@ class Posting:
         for pause in pauses():
             try:
                 with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as response:
-                    self._read_warnings(response, row_kind)
+                    is_read = self._read_response(response, batch, row_kind)
+                if batch.epochs and not is_read:  # it names the metrics
+                    raise Unavailable("the response was incomplete")
                 self._last_error = None
                 return None
             except HoneError as error:
@@ -189,13 +204,15 @@ class Posting:
 
         raise AssertionError("the backoff sequence is infinite")
 
-    def _read_warnings(self, response: IO[bytes], row_kind: str) -> None:
-        """Reads the warnings in a response. The status alone acknowledges the rows, since the body may be lost."""
+    def _read_response(self, response: IO[bytes], batch: Batch, row_kind: str) -> bool:
+        """Reads a response's body, and returns False if that is lost. The status alone acknowledges the rows."""
         try:
             posted = dict(json.loads(response.read(1 << 16)))
         except (OSError, http.client.HTTPException, ValueError, TypeError):
-            return
+            return False
 
+        if batch.epochs:
+            self._metrics[batch.task] = str(posted.get("metrics", "")).split(",")
         self._sealed_before = self._sealed_before or bool(posted.get("sealed"))
         self._late = self._late or bool(posted.get("late"))
         self._corrected = self._corrected or bool(posted.get("corrected"))
@@ -204,6 +221,7 @@ class Posting:
             if kind not in self._warned:  # log each kind once, ignoring its counts
                 self._warned.add(kind)
                 log.warning("%s of %s: %s", row_kind, self.model, line)
+        return True
 
     def _idempotency_key(self, batch: Batch, body: bytes) -> str:
         """The idempotency key: unique to this process, except in a named run, where equal rows get equal keys.
@@ -245,7 +263,7 @@ def _with_run_positions(error: HoneError, batch: Batch) -> HoneError:
         index = int(number) - 1
         text = batch.rows[index].decode()
         shown = text if len(text) <= 200 else text[:200] + "..."
-        where = f"{'score' if batch.scores else 'row'} {batch.first + batch.places[index] + 1} of the run"
+        where = f"{batch.row_name} {batch.first + batch.places[index] + 1} of the run"
         return replace(mistake, field=f"{where}{comma}{column}", problem=f"{mistake.problem} in {shown}")
 
     mistakes = [renumber(mistake) for mistake in error.mistakes]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"hone/api"
 	"hone/api/waitreason"
@@ -104,6 +105,10 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		return fmt.Sprintf(waitreason.SealedModel+"%s, %s@%d", strings.Join(lines, " and one of "),
 			relation, number) + models.OtherCampaignHint(s, lines) + models.OlderDataHint(s, lines, number) +
 			describeUnfinished(s, lines) + signOff
+	}
+	if epoch, until := leader.UnfinishedTraining(s, campaign.Campaign, models, time.Now()); epoch != "" {
+		return fmt.Sprintf("the epoch after %s, until %s, because the previous training sealed more versions; "+
+			"to mark a training's end, post its epochs to one version", epoch, route.RFC3339(until.UnixMicro()))
 	}
 	if datasets := leader.AwaitedPhotographs(s, campaign, &round); len(datasets) > 0 {
 		return "new photographs in dataset " + strings.Join(datasets, " or ")

@@ -72,8 +72,8 @@ type partRows struct {
 	Bitmap bitmap
 }
 
-// addRows adds the rows of a table that match a condition to a command. Outcomes include the corrections that match,
-// and those of the matching outcomes.
+// addRows adds the rows of a table that match a condition to a command. Outcomes include the corrections and epochs
+// that match, and those of the matching outcomes.
 func (c *routes) addRows(
 	ctx context.Context, command *state.Delete, space string, table loop.PartKind, where string,
 ) error {
@@ -86,7 +86,13 @@ func (c *routes) addRows(
 	if err != nil || table != loop.OutcomeParts {
 		return err
 	}
-	return c.addTableRows(ctx, command, schema, loop.CorrectionParts, queries.Text("isCorrectionOf", schema, where))
+	for _, related := range []loop.PartKind{loop.CorrectionParts, loop.EpochParts} {
+		isRelated := queries.Text("isRelatedTo", schema, related, where)
+		if err := c.addTableRows(ctx, command, schema, related, isRelated); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *routes) addTableRows(

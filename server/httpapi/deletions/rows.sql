@@ -36,12 +36,13 @@ FROM words
 GROUP BY _reference, _line, _version
 ORDER BY _reference, _line, _version
 
--- name: isCorrectionOf(schema, condition)
--- The condition that a correction matches a condition on outcomes, or corrects an outcome that does.
+-- name: isRelatedTo(schema, table, condition)
+-- The condition that a correction or an epoch's row matches a condition on outcomes, or has the model and the example
+-- of an outcome that does.
 -- within: FROM s.corrections WHERE {}
 (_reference << 32) + _row IN (
 	SELECT (_reference << 32) + _row
-	FROM "$schema".corrections outcomes
+	FROM "$schema"."$table" outcomes
 	WHERE (
 		{condition}
 	)

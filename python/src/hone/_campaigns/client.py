@@ -18,7 +18,7 @@ from .._http.operations import Progress, operate
 from .._http.query_result import Answer, LongAnswer
 from .._http.retry import patiently
 from .._http.transport import LONG_POLL, STATUS, Transport
-from .._outcomes.rows import encode, is_frame
+from .._outcomes.rows import as_mapping, encode, is_frame
 from .._outcomes.run import Run, SealedRun
 from .._utils.ranks import here
 from ..dataset import Dataset, Sample
@@ -298,7 +298,7 @@ class Client(Transport):
             frame: Any = rows
             rows = frame.to_dicts() if hasattr(frame, "to_dicts") else frame.to_dict("records")
 
-        body = b"\n".join(encode(row) for row in rows) + b"\n"
+        body = b"\n".join(encode(as_mapping(row)) for row in rows) + b"\n"
         query = {"space": space, "source": source, "from": _iso(start), "until": _iso(end), "weight": f"{weight:g}"}
         query = {name: value for name, value in query.items() if value}
 

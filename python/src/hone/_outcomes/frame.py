@@ -4,17 +4,31 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import islice
+from itertools import islice, repeat
 from json.encoder import encode_basestring
 from math import isfinite
 from typing import Any
 
 from ..errors import HoneError
+from .epochs import epoch_number
 from .rows import CONVERTERS, MEMBERS, plain, text, yes_or_no
 
 # A column that is named like a field of an outcome is posted automatically. These fields have rules of their own.
 OPT_IN_FIELDS = ("example", "scenario", "label", "prediction", "reward", "reward_spread", "captured_at", "captured_by")
-AUTOMATIC_FIELDS = [name for name in MEMBERS if name not in OPT_IN_FIELDS]
+AUTOMATIC_FIELDS = [name for name in MEMBERS if name not in (*OPT_IN_FIELDS, "epoch")]
+
+
+def epochs_of(
+    frame: Any, scenario: Sequence[str] | Mapping[str, str], metrics: Sequence[str], epoch: object
+) -> Iterator[float | None] | None:
+    """The epoch of each row: that of its column, or else ``epoch``. Returns None if no row can have one."""
+    default = epoch_number(epoch)
+    factors = scenario.values() if isinstance(scenario, Mapping) else scenario
+    if "epoch" not in list(frame.columns) or "epoch" in (*factors, *metrics):
+        return None if default is None else repeat(default)
+
+    numbers = map(epoch_number, frame["epoch"].to_list())
+    return iter([default if number is None else number for number in numbers])
 
 
 def lines(

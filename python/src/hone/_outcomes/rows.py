@@ -63,6 +63,9 @@ class Outcome(TypedDict, total=False):
     """When the example was captured: a date, a datetime or ISO 8601 text, in UTC unless it has a zone."""
     captured_by: Name
     """The example's source, such as a camera or a site."""
+    epoch: float
+    """The epoch or step after which the unfinished model was evaluated. Without an example, the row may have any
+    further numbers, such as ``accuracy``."""
 
 
 MEMBERS: dict[str, Any] = get_type_hints(Outcome)
@@ -166,18 +169,23 @@ CONVERTERS = {name: _CONVERTERS_BY_TYPE[kind] for name, kind in MEMBERS.items() 
 """Converters for particular fields; all others use :func:`plain`."""
 
 
-def encode(row: object, defaults: Mapping[str, object] | None = None) -> bytes:
+def as_mapping(row: object) -> Mapping[str, Any]:
+    """A row's fields. The row may be one of pandas."""
+    if type(row) is dict or isinstance(row, Mapping):
+        return row
+
+    to_dict = getattr(row, "to_dict", None)
+    fields = to_dict() if callable(to_dict) else row
+    if not isinstance(fields, Mapping):
+        raise HoneError(f"a row is a dict, not a {type(fields).__name__}")
+    return fields
+
+
+def encode(row: Mapping[str, Any], defaults: Mapping[str, object] | None = None) -> bytes:
     """Encodes a row as an NDJSON line. An unsupported value raises a :class:`HoneError` that names the column.
 
     ``defaults`` fill the fields that the row leaves unknown.
     """
-    if not isinstance(row, Mapping):
-        to_dict = getattr(row, "to_dict", None)  # a row of pandas
-        if callable(to_dict):
-            row = to_dict()
-        if not isinstance(row, Mapping):
-            raise HoneError(f"a row is a dict, not a {type(row).__name__}")
-
     # A Sample is sent as its digest. It also names the example, unless the row does.
     sample = row.get("sample")
     if isinstance(sample, Sample):

@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import date
 from functools import partial
 from types import TracebackType
-from typing import Any, Self
+from typing import Any, NamedTuple, Self
 from urllib.parse import quote
 
 from .._data.provenance import TrainedOn, lessons, named, record_training_data
@@ -23,10 +23,11 @@ from .._utils.spool import Spool
 from ..dataset import versions_of
 from ..errors import HoneError, Mistake, Unavailable, log
 from ..posting import Batch, Posting
-from .frame import lines
+from .epochs import ROWS_PER_CHUNK, LastEpoch, epoch_number, names_example, with_epoch
+from .frame import epochs_of, lines
 from .model_names import check_version
 from .process_group import Siblings
-from .rows import encode, is_frame
+from .rows import as_mapping, encode, is_frame
 from .score_rows import Scored, score_chunks, score_line
 
 __all__ = ["Run"]
@@ -36,6 +37,14 @@ FLUSH_TIMEOUT = 10.0  # seconds to flush a run that was never closed, and the le
 MAX_OPEN_BATCHES = 16  # batches filled at once, one per task and evaluation set
 TABLE_ROWS_PER_POST = 10_000
 SCORES_PER_POST = 50_000  # many, because the server looks their samples up in one scan
+
+
+class BatchKey(NamedTuple):
+    """What all rows of a batch share."""
+
+    task: str
+    eval_set: str
+    epochs: bool = False
 
 
 # Posting (hone.posting) owns the queue, its lock _changed, _closed, and the state of errors and rejections.
@@ -51,6 +60,11 @@ class Run(Posting):
     ``correct``, or the ``task``'s metrics that determine it; and any optional fields. Scalars of numpy, torch and
     pandas are unwrapped; NaN, NaT, pandas.NA and infinities mean unknown. :meth:`log_frame` takes a whole table, and
     :meth:`log_scores` the scores of training samples.
+
+    **Log every epoch** by putting the block around the training, and giving each row an ``epoch``. Such a row is an
+    example's outcome, or has any numbers, as in ``{"epoch": 3, "accuracy": 0.8}``. These rows form the SQL view
+    ``epochs``; they do not steer, and raise no alert. When the block ends, each evaluation set's last epoch becomes the
+    model's outcomes, unless you have logged rows without an epoch for that set, as for the best checkpoint.
 
     Leaving the block seals the model version: its outcomes are complete, and the campaigns that learn from it proceed.
     Only this step waits for the server and may raise, so save your model before it. It waits as long as the server
@@ -135,7 +149,7 @@ class Run(Posting):
         self.refused = 0
         """How many rows were rejected as invalid."""
         self.rows = 0
-        """How many rows were logged in total."""
+        """How many rows were logged in total. Of those with an epoch, only the last epoch's count, at the end."""
         self.posted = 0
         """How many rows the server has acknowledged."""
         self.scores = 0
@@ -155,10 +169,16 @@ class Run(Posting):
         self._batch_size = batch
         self._queue_limit = queue
         self._block_timeout = block
-        self._open_batches: dict[tuple[str, str], Batch] = {}  # by task and evaluation set, the oldest first
+        self._open_batches: dict[BatchKey, Batch] = {}  # the oldest first
         self._spool = Spool()  # the lines of scores
         self._thread: threading.Thread | None = None
         self._log_at_end: list[Callable[[], None]] = []  # each logs the last evaluations of a trainer's callback
+
+        # Epochs. Their rows are counted apart, because the seal does not include them.
+        self._epoch_rows = 0
+        self._dropped_epoch_rows = 0
+        self._last_epochs: dict[BatchKey, LastEpoch] = {}
+        self._logged_sets: set[BatchKey] = set()  # the keys of all batches so far
 
         self._recorded = False  # whether the training data has been recorded
         self._failed = False  # whether the block ended in an exception
@@ -183,12 +203,14 @@ class Run(Posting):
         eval_set: str | None = None,
         captured_at: str | date | None = None,
         captured_by: str | None = None,
+        epoch: float | None = None,
     ) -> None:
-        """Logs one row or several. The keyword arguments override those of the run.
+        """Logs one row or several. The keyword arguments override those of the run; ``epoch`` is for rows without one.
 
         A row with a ``label`` and metrics of the task, but without an example, has the figures of that class.
 
         >>> run.log({"sample": sample, "correct": True})                        # doctest: +SKIP
+        >>> run.log({"epoch": 3, "accuracy": 0.8, "lr": 0.001})                 # doctest: +SKIP
         >>> run.log({"label": name, "map": ap} for name, ap in by_class.items())  # doctest: +SKIP
         >>> run.log([{"example": "a17", "group": "clip3", "scenario": {"light": "low", "pose": None},
         ...           "correct": False, "loss": 1.2, "origin": "real", "uri": "s3://field/3/a17.png"}],
@@ -205,7 +227,7 @@ class Run(Posting):
         is_single = isinstance(rows, Mapping) or hasattr(rows, "to_dict")  # such as a pandas Series
         for row in (rows,) if is_single else rows:
             if os.getpid() == self._pid:
-                self._add_row(row, key, capture)
+                self._add_row(row, key, capture, epoch)
             else:
                 self._drop_after_fork()
 
@@ -222,6 +244,7 @@ class Run(Posting):
         eval_set: str | None = None,
         captured_at: str | date | None = None,
         captured_by: str | None = None,
+        epoch: float | None = None,
     ) -> None:
         """Logs a pandas or polars DataFrame with one row per example.
 
@@ -233,7 +256,7 @@ class Run(Posting):
         ``label`` and ``prediction`` are the columns of the true and the predicted class. By default, columns of these
         names are included only if there is neither ``correct`` nor a metric. ``captured_at`` and ``captured_by`` each
         name a column, or else give one value for all rows. Unless the call or the run has them, the columns of these
-        names count.
+        names count. So does a column ``epoch``, unless it is a factor or a metric.
 
         >>> run.log_frame(frame, example="image_id", scenario=["light", "distance"])  # doctest: +SKIP
         """
@@ -245,6 +268,7 @@ class Run(Posting):
         self._detect_process_group()
         capture = self._capture(captured_at, captured_by)
         try:
+            epochs = epochs_of(frame, scenario, metrics, epoch)
             for rows in lines(
                 frame,
                 example,
@@ -258,12 +282,11 @@ class Run(Posting):
                 with self._changed:
                     if not self._ensure_started(len(rows)):
                         continue
-
-                    positions = list(range(self.rows, self.rows + len(rows)))
-                    self._queue.append(Batch(positions, rows, *key))
-                    self.rows += len(rows)
-                    self._queued_rows += len(rows)
-                    self._changed.notify_all()
+                    if epochs is None:
+                        self._enqueue_rows(key, rows)
+                        continue
+                    for line, number in zip(rows, epochs):
+                        self._add_line(line, key, number, is_example=True, bounded=False)
         except Exception as error:  # includes errors from the table's own conversions
             self._reject_rows(max(1, len(frame) if hasattr(frame, "__len__") else 1), error)
 
@@ -365,7 +388,7 @@ class Run(Posting):
             delivered = self._wait(lambda: not self._queue, timeout, extend=not self._failed)
             if not delivered:
                 raise Unavailable(
-                    f"{self._queued_rows} of {self.rows} rows"
+                    f"{self._queued_rows} of {self.rows + self._epoch_rows} rows"
                     + (f" and {self.scores - self.posted_scores} scores" if self.scores else "")
                     + f" of {self.model} were not delivered in {timeout:g} s"
                     + (f": {self._last_error.detail}" if self._last_error else "")
@@ -453,8 +476,27 @@ class Run(Posting):
             while self._log_at_end and not self._failed:
                 self._log_at_end.pop(0)()
             self.flush(timeout)
+            if self._last_epochs and not self._failed:
+                self._log_last_epochs()
+                self.flush(timeout)
         finally:
             self._stop()
+
+    def _log_last_epochs(self) -> None:
+        """Logs the last epoch of each set as the finished model's outcomes, unless the set has others."""
+        with self._changed:
+            for key, last in self._last_epochs.items():
+                if key in self._logged_sets:
+                    continue
+                for read in last.spooled:
+                    places = range(self.rows, self.rows + ROWS_PER_CHUNK)
+                    self._queue.append(Batch(array("Q", places), [], key.task, key.eval_set, spooled=[read]))
+                    self.rows += ROWS_PER_CHUNK
+                if rows := list(last.lines(self._metrics.get(key.task, ()))):
+                    self._enqueue_rows(key, rows)
+
+            self._last_epochs = {}
+            self._changed.notify_all()
 
     def _record_training_data(self, patience: float) -> None:
         """Records what the model was trained on. A failure is logged, and does not prevent sealing."""
@@ -553,9 +595,9 @@ class Run(Posting):
                 self._siblings.leave()
                 self._siblings = None
 
-    def _batch_key(self, task: str | None, eval_set: str | None) -> tuple[str, str]:
+    def _batch_key(self, task: str | None, eval_set: str | None) -> BatchKey:
         """A call's task and evaluation set, which default to those of the run."""
-        return self._task if task is None else task, self._eval_set if eval_set is None else eval_set
+        return BatchKey(self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
 
     def _capture(self, captured_at: str | date | None, captured_by: str | None) -> dict[str, object]:
         """A call's capture time and source, as fields of a row. They default to those of the run."""
@@ -565,31 +607,64 @@ class Run(Posting):
         }
         return {name: value for name, value in fields.items() if value is not None}
 
-    def _add_row(self, row: object, key: tuple[str, str], capture: Mapping[str, object]) -> None:
-        """Appends a row to the open batch of its key. If too many batches are open, the oldest is queued first."""
+    def _add_row(self, row: object, key: BatchKey, capture: Mapping[str, object], epoch: float | None) -> None:
         try:
-            line = encode(row, capture)
+            fields = as_mapping(row)
+            if "epoch" in fields:
+                fields = dict(fields)
+                stated = fields.pop("epoch")
+                epoch = epoch if stated is None else stated
+            number = None if epoch is None else epoch_number(epoch)
+            line = encode(fields, capture)
+
+            with self._changed:
+                self._add_line(line, key, number, is_example=number is None or names_example(fields))
         except Exception as error:  # includes errors from a value's own conversion
             self._reject_rows(1, error)
+
+    def _add_line(
+        self, line: bytes, key: BatchKey, epoch: float | None, *, is_example: bool, bounded: bool = True
+    ) -> None:
+        """Appends an encoded row to its open batch, with the lock held. If too many are open, the oldest is queued."""
+        if epoch is not None:
+            last = self._last_epochs.get(key) or self._last_epochs.setdefault(key, LastEpoch())
+            last.add(epoch, line, is_example=is_example)
+            line = with_epoch(line, epoch)
+            key = BatchKey(key.task, key.eval_set, epochs=True)
+
+        # While this thread waits for queue space, another may open a batch or close the run.
+        while not self._closed and key not in self._open_batches and len(self._open_batches) >= MAX_OPEN_BATCHES:
+            self._enqueue_batch(next(iter(self._open_batches)))
+        if not self._ensure_started(1):
             return
 
-        with self._changed:
-            # While this thread waits for queue space, another may open a batch or close the run.
-            while not self._closed and key not in self._open_batches and len(self._open_batches) >= MAX_OPEN_BATCHES:
-                self._enqueue_batch(next(iter(self._open_batches)))
-            if not self._ensure_started(1):
-                return
+        batch = self._open_batches.get(key)
+        if batch is None:
+            batch = Batch([], [], key.task, key.eval_set, epochs=key.epochs)
+            self._open_batches[key] = batch
+            self._logged_sets.add(key)
 
-            batch = self._open_batches.get(key)
-            if batch is None:
-                batch = Batch([], [], *key)
-                self._open_batches[key] = batch
-
-            batch.rows.append(line)
+        batch.rows.append(line)
+        if key.epochs:
+            batch.places.append(self._epoch_rows)
+            self._epoch_rows += 1
+        else:
             batch.places.append(self.rows)
             self.rows += 1
-            if len(batch.rows) >= self._batch_size:
-                self._enqueue_batch(key)
+        if len(batch.rows) >= self._batch_size:
+            self._enqueue_batch(key, bounded=bounded)
+
+    def _enqueue_rows(self, key: BatchKey, rows: list[bytes]) -> None:
+        """Queues outcomes as one batch, with the lock held, however full the queue is."""
+        self._queue.append(Batch(list(range(self.rows, self.rows + len(rows))), rows, key.task, key.eval_set))
+        self._logged_sets.add(key)
+        self.rows += len(rows)
+        self._queued_rows += len(rows)
+        self._changed.notify_all()
+
+    def _on_idle(self) -> None:
+        for key in [key for key in self._open_batches if key.epochs]:
+            self._enqueue_batch(key, bounded=False)
 
     def _ensure_started(self, rows: int) -> bool:
         """Starts the posting thread on the first rows. Drops the rows and returns False if the run is closed."""
@@ -617,7 +692,7 @@ class Run(Posting):
             mistakes = mistakes or [Mistake(location, error.detail)]
             self._record_rejection(rows, HoneError(str(mistakes[0]), mistakes=mistakes))
 
-    def _enqueue_batch(self, key: tuple[str, str], *, bounded: bool = True) -> None:
+    def _enqueue_batch(self, key: BatchKey, *, bounded: bool = True) -> None:
         """Queues an open batch. If ``bounded``, waits for queue space, and drops the batch on timeout."""
         batch = self._open_batches.pop(key)
 
@@ -625,8 +700,14 @@ class Run(Posting):
             return bounded and self._queued_rows + len(batch.rows) > self._queue_limit
 
         # Once rows have been dropped, the version is incomplete anyway, so training is not held up again.
-        if not self.dropped:
+        if not (self.dropped or (batch.epochs and self._dropped_epoch_rows)):
             self._wait(lambda: not full(), self._block_timeout)
+
+        if batch.epochs and full():  # the last epoch is kept, so the version can still be sealed
+            if not self._dropped_epoch_rows:
+                log.warning("epochs of %s are dropped, because the server is down or slow", self.model)
+            self._dropped_epoch_rows += len(batch.rows)
+            return
 
         if self._closed or full():
             self.dropped += len(batch.rows)
@@ -655,13 +736,14 @@ class Run(Posting):
         """Raises if any row or score was rejected or not posted."""
         first = self._first_rejection
         if first:
+            logged = self.rows + self.scores + self._epoch_rows
             counted = str(self.posted) if self._ranks.of == 1 else "N, as many as all ranks have posted"
             rest = f"; the other {self.posted} count: seal(rows={counted}) seals the version with them alone"
             if self.scores:
                 rest = f"; {self.posted} rows and {self.posted_scores} scores count: seal(rows={counted}) seals them"
 
             raise HoneError(
-                f"{self.refused} of {self.rows + self.scores} rows of {self.model} were rejected: {first.detail}"
+                f"{self.refused} of {logged} rows of {self.model} were rejected: {first.detail}"
                 + (rest if self.posted or self.posted_scores else ""),
                 status=first.status,
                 mistakes=first.mistakes,

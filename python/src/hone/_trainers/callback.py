@@ -39,13 +39,16 @@ def add_callback(
     unless the trainer has names for them, or ``eval_sets`` renames them, as in ``{"validation": "field@3"}``. Of
     several tests, none is ``held-out`` unless it chooses one, as in ``{"held-out-of-120": "held-out"}``.
 
-    Each validation becomes a sealed version of the line ``model``, and each test one of ``MODEL.test``. Both record
-    ``trained_on``. Only rank 0 posts, in the background, and nothing raises or waits during training. While ``server``
-    is unreachable, results wait in ``~/.local/state/hone/outbox`` (``XDG_STATE_HOME``). When the process ends, it waits
-    until the server has been silent for ten seconds. The next callback for that server posts the rest, and so does
+    The validations during a training form its learning curve, in the SQL view ``epochs``. The finished model becomes
+    a sealed version of the line ``model``, as does each later validation, and each test one of ``MODEL.test``. All
+    record ``trained_on``.
+
+    Only rank 0 posts, in the background, and nothing raises or waits during training. While ``server`` is unreachable,
+    results wait in ``~/.local/state/hone/outbox`` (``XDG_STATE_HOME``). When the process ends, it waits until the
+    server has been silent for ten seconds. The next callback for that server posts the rest, and so does
     ``python -m hone.outbox``. A result that is rejected is logged with its rows, on the logger ``hone``.
 
-    With ``run`` in place of those arguments, the training is one version. The :class:`Run` gets the last evaluation of
+    With ``run`` in place of those arguments, the version is the run's. The :class:`Run` gets the last evaluation of
     each set when its block ends. Call this in every rank. A further call replaces the callback.
 
     >>> with round.run() as run:                                                # doctest: +SKIP

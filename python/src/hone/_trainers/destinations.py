@@ -14,14 +14,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any
 from urllib.parse import quote
 
 from .._http.transport import Transport
 from .._outcomes.run import Run, SealedRun
 from ..errors import HoneError
 from .figures import Evaluation
-from .outbox import Version, outbox
+from .outbox import Sets, Version, outbox
 from .sets import HELD_OUT, ROLES, TRAIN, History, Note, Result
 
 TEST_SUFFIX = ".test"
@@ -40,8 +39,14 @@ class Destination:
     def add(self, eval_set: str, evaluation: Evaluation) -> None:
         """Takes an evaluation of the current model."""
 
-    def commit(self, step: int, *, is_test: bool) -> None:
-        """Declares that the current model has been evaluated on all its sets. A test has no validation set."""
+    def commit(self, step: int, epoch: float | None, *, is_test: bool) -> None:
+        """Declares that the current model has been evaluated on all its sets.
+
+        ``epoch`` is None unless the model is still being trained. A test has no validation set.
+        """
+
+    def end_training(self) -> None:
+        """Declares that the last epoch's model is the finished one."""
 
     def at_exit(self, commit: Callable[[], None]) -> None:
         """Takes a function that commits, in case no further evaluation follows."""
@@ -49,21 +54,25 @@ class Destination:
 
 @dataclass
 class ModelLine(Destination):
-    """Makes a sealed version of each evaluated model."""
+    """Makes a sealed version of each finished model, with the learning curve of its training."""
 
     server: str | None
     space: str
     line: str
     task: str
     trained_on: list[str]
-    _sets: dict[str, list[dict[str, Any]]] = field(default_factory=dict)
-    _last_sets: dict[str, list[dict[str, Any]]] = field(default_factory=dict)  # of the line's last version
+    _sets: Sets = field(default_factory=dict)
+    _last_sets: Sets = field(default_factory=dict)  # of the line's last version
     _last_step: int = -1
+    _training: str = ""  # the version that the current training leads to
+    _last_epochs: dict[str, Sets] = field(default_factory=dict)  # its latest results, by line
 
     def add(self, eval_set: str, evaluation: Evaluation) -> None:
+        for sets in self._last_epochs.values():  # if this model has diverged, no earlier one stands in for it
+            sets.pop(eval_set, None)
         self._sets[eval_set] = evaluation.rows()
 
-    def commit(self, step: int, *, is_test: bool) -> None:
+    def commit(self, step: int, epoch: float | None, *, is_test: bool) -> None:
         sets = self._sets
         if not sets:
             return
@@ -71,18 +80,42 @@ class ModelLine(Destination):
 
         # Any sealed version of the line would begin a round, and a test would hide the validation that steers it.
         line = self.line + TEST_SUFFIX if is_test else self.line
+        if epoch is not None:
+            self._training = self._training or _new_version()
+            self._last_step = step
+            self._last_epochs.setdefault(line, {}).update(sets)
+            self._post(f"{line}@{self._training}", sets, epoch)
+            return
+
         if not is_test:
             is_further_set = step == self._last_step and sets.keys().isdisjoint(self._last_sets)
             sets = self._last_sets | sets if is_further_set else sets
             self._last_sets = sets
             self._last_step = step
 
-        # A resumed or parallel training repeats steps, and the server would keep the earlier results of a version.
-        model = f"{line}@{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}-{uuid.uuid4().hex[:6]}.{step}"
-        outbox.put(Version(Transport(self.server), self.space, model, self.task, self.trained_on, sets))
+        # A trainer may evaluate its best checkpoint before it ends. That is then the finished model.
+        ends_training = self._last_epochs.pop(line, None) is not None
+        version = self._training if ends_training else f"{_new_version()}.{step}"
+        self._post(f"{line}@{version}", sets)
+
+    def end_training(self) -> None:
+        for line, sets in self._last_epochs.items():
+            if sets:
+                self._post(f"{line}@{self._training}", sets)
+        self._last_sets = self._last_epochs.get(self.line, self._last_sets)
+        self._last_epochs = {}
+        self._training = ""
+
+    def _post(self, model: str, sets: Sets, epoch: float | None = None) -> None:
+        outbox.put(Version(Transport(self.server), self.space, model, self.task, self.trained_on, sets, epoch))
 
     def at_exit(self, commit: Callable[[], None]) -> None:
         outbox.at_exit(commit)
+
+
+def _new_version() -> str:
+    """A resumed or parallel training repeats steps, and the server would keep the earlier results of a version."""
+    return f"{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}-{uuid.uuid4().hex[:6]}"
 
 
 @dataclass
@@ -157,11 +190,13 @@ def _table_of(evaluation: Evaluation) -> object:
 
 
 class EndOfRun(Folder):
-    """Logs the last evaluation of each set when a run ends."""
+    """Posts the learning curve of a run's version, and logs the last evaluation of each set when the run ends."""
 
     def __init__(self, run: Run, task: str) -> None:
         super().__init__(Path(tempfile.mkdtemp(prefix="hone-evaluations-")))
         self._task = task or None
+        self._curve = (run._client.server, run.space, run.model, task or run._task)  # a pickle holds no credentials
+        self._sets: Sets = {}
         weakref.finalize(run, shutil.rmtree, self.folder, ignore_errors=True)
         run._log_at_end.append(partial(self._log, run))
 
@@ -169,6 +204,17 @@ class EndOfRun(Folder):
         if not self.folder.exists():
             raise HoneError("the run has ended: evaluate inside its with block")
         super().save(history)
+
+    def add(self, eval_set: str, evaluation: Evaluation) -> None:
+        if evaluation.is_finite():
+            self._sets[eval_set] = evaluation.rows()
+
+    def commit(self, step: int, epoch: float | None, *, is_test: bool) -> None:  # noqa: ARG002
+        sets = self._sets
+        self._sets = {}
+        if sets and epoch is not None:
+            server, space, model, task = self._curve
+            outbox.put(Version(Transport(server), space, model, task, [], sets, epoch))
 
     def _log(self, run: Run) -> None:
         files = [file for file in self.folder.glob("*") if not file.suffix]

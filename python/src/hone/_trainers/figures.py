@@ -8,11 +8,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from .._outcomes.epochs import WHOLE_SET
 from ..errors import HoneError
 
 SET_MARK = re.compile(r"^(val|valid|validation|eval|test)[_/.]|[_/.](val|valid|validation|eval|test)$", re.IGNORECASE)
 LABEL = "{label}"
-WHOLE_SET = "(whole set)"  # the server's name for that row
 NO_OBJECTS = -1  # COCO's tools report this for a class
 
 

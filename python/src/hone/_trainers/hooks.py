@@ -64,9 +64,11 @@ class TransformersHooks(Hooks):
 
     def on_train_end(self, args: Any, state: Any, _control: Any, **context: Any) -> None:
         self._is_training = False
-        if not (state.is_world_process_zero and args.load_best_model_at_end and state.best_model_checkpoint):
-            return
+        if state.is_world_process_zero and args.load_best_model_at_end and state.best_model_checkpoint:
+            self._add_best_model(state, context.get("model"))
+        self._reporter.end_training()
 
+    def _add_best_model(self, state: Any, model: Any) -> None:
         with never_raising("the best model's evaluation"):
             self._declare_sets()
             step = int(state.best_model_checkpoint.rpartition("-")[2])
@@ -76,7 +78,7 @@ class TransformersHooks(Hooks):
 
             for row, data in evaluations:
                 if row["step"] == step:
-                    self._add(row, data or self._sets[_prefix_of(row)], context.get("model"), step)
+                    self._add(row, data or self._sets[_prefix_of(row)], model, step)
             self._reporter.commit(state.global_step)
 
     def on_evaluate(self, _args: Any, state: Any, _control: Any, metrics: Mapping[str, Any], **context: Any) -> None:
@@ -91,7 +93,8 @@ class TransformersHooks(Hooks):
                 self._log.append(({**metrics, "step": state.global_step}, data))
 
             # The trainer's sets form one version. A script may also evaluate only some of them.
-            commit = partial(self._reporter.commit, state.global_step)
+            epoch = (state.epoch or 0) if self._is_training else None
+            commit = partial(self._reporter.commit, state.global_step, epoch)
             if self._awaited and prefix not in self._awaited:
                 commit()
             prefixes = list(self._sets)
@@ -172,7 +175,7 @@ class LightningHooks(Hooks):
             for (role, index), figures in self._by_set(new, is_testing=trainer.testing).items():
                 is_validation = has_test_figures and set(map(_role_in, figures)) - {""} == {VALIDATION}
                 self._add(trainer, role, index, figures, is_validation=is_validation and trainer.testing)
-        self._reporter.commit(trainer.global_step)
+        self._reporter.commit(trainer.global_step, trainer.current_epoch if _is_in_fit(trainer) else None)
 
     on_test_start = on_validation_start
     on_test_end = on_validation_end
@@ -187,6 +190,7 @@ class LightningHooks(Hooks):
             best = getattr(trainer.checkpoint_callback, "best_model_score", None)
             if best is not None and logged.get(trainer.checkpoint_callback.monitor, best) != best:
                 self._reporter.warn_of_validation(f'{KEPT_MODEL}: call validate(ckpt_path="best") after fit()')
+        self._reporter.end_training()
 
     def _declare_training_data(self, trainer: Any) -> None:
         for _, loader in _flatten(getattr(trainer, "train_dataloader", None)):
@@ -220,8 +224,7 @@ class LightningHooks(Hooks):
         position = role + ("" if index in ("", "0") else f"-{index}")
         is_named = bool(key) and len(loaders) > 1
         name = SETS.get(key, key) if is_named else VALIDATION if is_validation else position
-        is_fitting = not trainer.testing and getattr(getattr(trainer, "state", None), "fn", "fit") == "fit"
-        if is_fitting and (is_named or role == VALIDATION):
+        if _is_in_fit(trainer) and (is_named or role == VALIDATION):
             self._reporter.infer(name, data, may_be_train=all(data_of(other) == data for _, other in loaders))
 
         self._reporter.add(
@@ -233,6 +236,10 @@ class LightningHooks(Hooks):
             is_named=is_named,
             step=trainer.global_step,
         )
+
+
+def _is_in_fit(trainer: Any) -> bool:
+    return not trainer.testing and getattr(getattr(trainer, "state", None), "fn", "fit") == "fit"
 
 
 def _role_in(figure: str) -> str:
@@ -279,7 +286,10 @@ class UltralyticsHooks(Hooks):
 
             figures = _ultralytics_figures(validator)
             self._reporter.add(figures, name=name, numbered=numbered, data=data, may_be_test=name == HELD_OUT)
-        self._reporter.commit(self._epoch)
+        self._reporter.commit(self._epoch, self._epoch if getattr(validator, "training", False) else None)
+
+    def on_train_end(self, _trainer: Any) -> None:
+        self._reporter.end_training()
 
 
 def _ultralytics_figures(validator: Any) -> dict[str, Any]:
@@ -328,7 +338,7 @@ def install(trainer: Any, reporter: Reporter) -> None:
         _replace(trainer.callbacks, _callback(LightningHooks, base, reporter))
     elif "ultralytics" in libraries and hasattr(trainer, "callbacks"):
         hooks = UltralyticsHooks(reporter)
-        for hook in (hooks.on_train_epoch_end, hooks.on_val_end):
+        for hook in (hooks.on_train_epoch_end, hooks.on_val_end, hooks.on_train_end):
             _replace(trainer.callbacks[hook.__name__], hook)
     else:
         raise TypeError(

@@ -21,17 +21,21 @@ from .._outcomes.run import FLUSH_TIMEOUT
 from ..errors import HoneError, Unavailable, log
 from .waiting import WaitingFiles
 
+Sets = dict[str, list[dict[str, Any]]]
+"""The rows of each evaluation set."""
+
 
 @dataclass
 class Version:
-    """A model version, with the rows of each evaluation set."""
+    """The results of a model version, or of one of its epochs."""
 
     client: Transport
     space: str
     model: str
     task: str
     trained_on: list[str]
-    sets: dict[str, list[dict[str, Any]]]
+    sets: Sets
+    epoch: float | None = None
     file: Path | None = None
     """Its copy for a later process, if one could be written."""
 
@@ -44,11 +48,15 @@ class Version:
         for number, (eval_set, rows) in enumerate(self.sets.items()):
             query = {"space": self.space, "model": self.model, "task": self.task, "eval_set": eval_set}
             query = {name: value for name, value in query.items() if value}
-            headers = {"Content-Type": "application/json", "Idempotency-Key": f"{self.model}-{number}"}
-            body = json.dumps(rows).encode()
+            headers = {"Content-Type": "application/json"}
+            if self.epoch is None:  # an epoch needs no key, because its last rows count
+                headers["Idempotency-Key"] = f"{self.model}-{number}"
+            body = json.dumps(rows if self.epoch is None else [{"epoch": self.epoch, **row} for row in rows]).encode()
             with self.client.stream("POST", "/v1/outcomes", query=query, body=body, headers=headers, patience=0):
                 pass
 
+        if self.epoch is not None:
+            return
         if self.trained_on:
             record_training_data(self.client, self.model, self.trained_on, patience=0)
 

@@ -81,8 +81,8 @@ class Reporter:
         yield self.history
         self.destination.save(self.history)
 
-    def commit(self, step: int) -> None:
-        """Declares that the current model has been evaluated on all its sets."""
+    def commit(self, step: int, epoch: float | None = None) -> None:
+        """Declares that the current model has been evaluated on all its sets. It has an epoch while it is trained."""
         results = self._uncommitted
         self._uncommitted = []
         sets = self.history.sets()
@@ -99,7 +99,11 @@ class Reporter:
                     has_validation |= name == self.history.renamed(VALIDATION) or _is_further_validation(result)
 
         with never_raising():
-            self.destination.commit(step, is_test=not has_validation or all(map(_is_of_a_test, results)))
+            self.destination.commit(step, epoch, is_test=not has_validation or all(map(_is_of_a_test, results)))
+
+    def end_training(self) -> None:
+        with never_raising("the finished model"):
+            self.destination.end_training()
 
 
 def _is_of_a_test(result: Result) -> bool:
