@@ -16,7 +16,7 @@ import (
 // and the other uniform. A third campaign, the exam, generates the evaluation samples that measure both.
 
 const policyDocument = `# The demo's {{.Name}} policy: every setting it does not name has its default.
-name: {{.Name}}
+name: shapes-{{.Name}}
 strategy: {{.Name}}
 # A round has only as many outcomes as training samples, and a rare slice has few of them.
 minimum_rows: {{.Rows}}
@@ -102,10 +102,10 @@ func (d *demo) submit(ctx context.Context) error {
 			"Rounds":  d.size.Rounds,
 		})
 	}
-	if err := createArm(ArmLoop, "hone"); err != nil {
+	if err := createArm(ArmLoop, "shapes-hone"); err != nil {
 		return err
 	}
-	return createArm(ArmUniform, "uniform")
+	return createArm(ArmUniform, "shapes-uniform")
 }
 
 // create creates a campaign from the template of its document.
