@@ -121,12 +121,12 @@ func writeComparison(w io.Writer, comparison *api.CanaryComparison) {
 // writeCanaryTrial prints one campaign's comparison: a table of both arms, the slices that only one of them boosts, and
 // the difference between their failure rates.
 func writeCanaryTrial(w io.Writer, policy string, trial *api.CanaryTrial) {
-	state := "has ended"
+	state := "it has no further round with that canary"
 	if trial.Running {
-		state = "is running"
+		state = "the canary is running"
 	}
 
-	fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n",
+	fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; %[7]s.\n",
 		trial.Campaign, policy, trial.Canary, humanize.Percent(trial.Share),
 		len(trial.Rounds), trial.Stable, state)
 	if len(trial.Rounds) == 0 {

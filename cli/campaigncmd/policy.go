@@ -134,7 +134,12 @@ Example:
 				return err
 			}
 			edited, err := cmdutil.NewClient(cmd).RollbackPolicy(ctx, name, request)
-			return cmdutil.ShowResult(cmd, edited, err, writeEdited)
+			return cmdutil.ShowResult(cmd, edited, err, func(w io.Writer, edited *api.PolicyEdited) {
+				if diff := &edited.Diff; len(diff.Changes) > 0 { // the documents may differ in every line
+					writeChanges(w, diff.Changes, humanize.Versioned(name, diff.From), humanize.Versioned(name, diff.To))
+				}
+				writePolicyPut(w, &edited.PolicyPut)
+			})
 		},
 	}
 }
@@ -352,7 +357,7 @@ func writeText(w io.Writer, text string) {
 	}
 }
 
-// writeEdited prints the diff and new version from a command that changes a policy, such as rollback.
+// writeEdited prints the diff and new version from a command that changes a policy, such as pin.
 func writeEdited(w io.Writer, edited *api.PolicyEdited) {
 	writeText(w, edited.Diff.Text)
 	writePolicyPut(w, &edited.PolicyPut)

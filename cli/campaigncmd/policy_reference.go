@@ -47,7 +47,7 @@ func findPolicy(ctx context.Context, cmd *cli.Command, reference string) (policy
 	}
 
 	policy, err := readPolicy(cmd, reference)
-	if _, statErr := os.Stat(reference); statErr != nil && sample.ValidName(reference) { // a name may end in .json
+	if !project.Exists(reference) && sample.ValidName(reference) { // a name may end in .json
 		if stored, storedErr := storedPolicy(ctx, cmd, reference); storedErr == nil {
 			return stored, nil
 		}
@@ -74,8 +74,8 @@ func policyOfCampaign(path string, document []byte) string {
 	}
 
 	file := filepath.Join(filepath.Dir(path), reference)
-	if _, err := os.Stat(file); err != nil && sample.ValidName(reference) {
-		return reference
+	if !project.Exists(file) && !project.Exists(reference) && sample.ValidName(reference) {
+		return reference // a name may end in .json
 	}
 	return preferFile(file)
 }
@@ -93,7 +93,11 @@ func readPolicy(cmd *cli.Command, path string) (policyDocument, error) {
 			Document: string(text),
 			Settings: spec.FormatPolicy(&policy),
 		}
-		return policyDocument{Policy: policy, source: source, label: path, isFile: true}, nil
+		label := path
+		if path == "-" {
+			label = "the standard input"
+		}
+		return policyDocument{Policy: policy, source: source, label: label, isFile: true}, nil
 	})
 }
 
@@ -246,7 +250,7 @@ func (s *policyStore) renamed(policy policyDocument) (policyDocument, error) {
 	digest := sha256.Sum256([]byte(s.user + "\n" + policy.source.Settings))
 	policy.Name = fmt.Sprintf("%.*s-%x", maxPrefix, policy.Name, digest[:4])
 	keys := []yaml.MapItem{{Key: "name", Value: policy.Name}}
-	if s.owner != "" {
+	if s.owner != policy.Owner { // the copy is not the property of the original's owner
 		policy.Owner = s.owner
 		keys = append(keys, yaml.MapItem{Key: "owner", Value: s.owner})
 	}

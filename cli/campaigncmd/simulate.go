@@ -254,8 +254,11 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 		return
 	}
 
-	fmt.Fprint(w,
-		"\nSamples by slice (FAILS: the newest model's failed outcomes in the slice; ALL: including samples from other components):\n\n")
+	model := "the newest model's failed outcomes in the slice"
+	if s.Replay {
+		model = "the failed outcomes when the slice was last boosted"
+	}
+	fmt.Fprintf(w, "\nSamples by slice (FAILS: %s; ALL: including samples from other components):\n\n", model)
 	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
 	cmdutil.WriteList(w, header, lists.Head(list, maxShown), func(slice api.SimulatedSlice) []string {
 		fails := ""

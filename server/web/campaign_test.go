@@ -303,3 +303,16 @@ bans: [{slice: {part: level-1}, expires: %[1]s}]`
 		}
 	}
 }
+
+// C52.
+func TestABuiltInPolicyOffersACopyInsteadOfAPin(t *testing.T) {
+	h, f := newCampaignUI(2)
+	f.set("GET /v1/campaigns/c", api.Campaign{Name: "c", State: api.CampaignRunning, Space: "s@1", Policy: "hone@1", Round: 1, Rounds: 3})
+	f.set("GET /v1/policies/hone", api.Definition{Name: "hone", Version: 1, Document: "name: hone"})
+
+	page := complete(h, "/decisions")
+
+	if !strings.Contains(page, "A built-in policy cannot be changed") || strings.Contains(page, "/overrides/pin") {
+		t.Errorf("the page offers a pin, or no copy:\n%s", page)
+	}
+}

@@ -21,10 +21,10 @@ import (
 // every round, and a ban keeps a slice from being boosted.
 type overrides struct {
 	api.Definition
-	CanEdit bool
-	Rows    []overrideRow
-	Omitted int // the pins and bans beyond maxRowForms of each kind, which get no row
-	Actions []form
+	CanEdit, IsBuiltIn bool
+	Rows               []overrideRow
+	Omitted            int // the pins and bans beyond maxRowForms of each kind, which get no row
+	Actions            []form
 	// Behind is set if the campaign uses an older version. Adopt then switches it to this one, and Changes lists the
 	// differences.
 	Behind  bool
@@ -61,7 +61,8 @@ func (f *campaignFrame) policy() (*overrides, error) {
 		return nil, err
 	}
 
-	view := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)}
+	view := &overrides{Definition: latest, IsBuiltIn: spec.BuiltInPolicy(name) != ""}
+	view.CanEdit = !view.IsBuiltIn && r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)
 	today := int(time.Now().Unix() / (24 * 60 * 60))
 	add := func(list []space.Override, kind badge, noun string) {
 		view.Omitted += max(0, len(list)-maxRowForms)
