@@ -12,6 +12,8 @@ const (
 	maxWindow = 28
 	// The rise of a level needs minFailures, and that of a pair twice as many.
 	minFailures = 5
+	// A change of a metric needs minUsualRows before it. Fewer rows may have a far too small variance by chance.
+	minUsualRows = 20
 	// clearScore is the evidence for a single comparison, which no search has selected.
 	clearScore = 3.
 	// A lower loss becomes the usual one after settlingNights with a new version, and after maxWindow nights with the
@@ -44,6 +46,8 @@ type track struct {
 	// baseline has the nights since the last change, and points the latest of them.
 	baseline baseline
 	points   []point
+	// buffer is the array of points. Reusing it saves most of the rule's allocations.
+	buffer []point
 	// rises have not ended. Each began while the previous one lasted.
 	rises []*rise
 	// tonight collects the outcomes of the night that is being added.
@@ -62,13 +66,19 @@ type family struct {
 
 // add appends a night.
 func (k *track) add(m Measure, night int, now tally) {
-	p := point{tally: now, night: night, before: k.baseline}
+	k.points = lastOf(k.points, maxWindow-1)
+	if len(k.points) == maxWindow-1 && len(k.points) == cap(k.points) {
+		k.buffer = slices.Grow(k.buffer[:0], 2*maxWindow)
+		k.points = append(k.buffer, k.points...)
+	}
+	k.points = append(k.points, point{tally: now, night: night, before: k.baseline})
+
+	p := &k.points[len(k.points)-1]
 	if usual := k.baseline.usual; usual.Rows > 0 {
 		dispersion := m.sampling(usual.Count, usual.Count) + k.baseline.excess(m, &now)
 		p.usualMean = usual.Mean()
 		p.usualVariance = dispersion * m.rowVariance(usual.Count, Count{})
 	}
-	k.points = append(lastOf(k.points, maxWindow-1), p)
 	k.baseline.learn(m, night, now)
 }
 
@@ -77,6 +87,7 @@ func (k *track) restart(m Measure, b *baseline, window []point) {
 	k.baseline = *b
 	k.baseline.usualNights = slices.Clip(b.usualNights)
 	k.points = nil
+	k.buffer = nil // it has the window
 	for i := range window {
 		k.add(m, window[i].night, window[i].tally)
 	}
@@ -103,7 +114,12 @@ func (k *track) change(m Measure, sign float64, least difference) (window []poin
 			continue
 		}
 		isAnecdote := m.isRate() && sign > 0 && loss < float64(minFailures*len(k.slice))
-		if isAnecdote {
+		lacksUsual := !m.isRate() && !m.IsTotal && p.before.usual.Rows < minUsualRows
+		if isAnecdote || lacksUsual {
+			continue
+		}
+
+		if !m.isRate() && surplus/rows <= least.effect*m.unit(p.before.usual.Count) { // cheaper than the test
 			continue
 		}
 
