@@ -10,6 +10,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"hone/internal/duck"
 	"hone/internal/invalid"
 	"hone/internal/wait"
 )
@@ -169,7 +172,7 @@ func (v *View) runOnce(
 	defer files.release()
 
 	// Record the outcome for View.Failure, unless the caller gave up.
-	err := files.acquire(ctx, v, scope, atLeast, s.wantsComments())
+	err := files.acquire(ctx, v, scope, atLeast, extras{comments: s.wantsComments(), repeats: s.wantsRepeats()})
 	if ctx.Err() == nil {
 		v.mu.Lock()
 		v.copyErr = err
@@ -228,14 +231,7 @@ const Catalog = "hone"
 // numbers in the rows keep their Go types. One query runs at a time, because it shares the view's memory with
 // decisions.
 func (v *View) TrustedQuery(ctx context.Context, query string, atLeast uint64) (result Result, err error) {
-	if !wait.Send(ctx, v.ownQueryLock, struct{}{}) {
-		return Result{}, ctx.Err()
-	}
-	defer func() { <-v.ownQueryLock }()
-
-	result.Sequence, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
-		ctx, cancel := context.WithTimeout(ctx, v.o.Queries.Time)
-		defer cancel()
+	result.Sequence, err = v.readTrusted(ctx, atLeast, func(ctx context.Context, conn *sql.Conn) error {
 		return (&statement{text: query}).rows(ctx, conn, query, func(columns []Column) error {
 			result.Columns = columns
 			return nil
@@ -248,4 +244,26 @@ func (v *View) TrustedQuery(ctx context.Context, query string, atLeast uint64) (
 		return Result{}, fmt.Errorf("query: %w", err)
 	}
 	return result, nil
+}
+
+// TrustedScan is like TrustedQuery, but passes the rows to a function in batches, which is much faster. DuckDB has the
+// whole result in memory meanwhile.
+func (v *View) TrustedScan(ctx context.Context, query string, atLeast uint64, each func(arrow.RecordBatch) error) error {
+	_, err := v.readTrusted(ctx, atLeast, func(ctx context.Context, conn *sql.Conn) error {
+		return duck.ReadArrow(ctx, conn, query, nil, each)
+	})
+	return err
+}
+
+func (v *View) readTrusted(ctx context.Context, atLeast uint64, f func(context.Context, *sql.Conn) error) (uint64, error) {
+	if !wait.Send(ctx, v.ownQueryLock, struct{}{}) {
+		return 0, ctx.Err()
+	}
+	defer func() { <-v.ownQueryLock }()
+
+	return v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
+		ctx, cancel := context.WithTimeout(ctx, v.o.Queries.Time)
+		defer cancel()
+		return f(ctx, conn)
+	})
 }

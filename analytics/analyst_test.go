@@ -381,7 +381,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 	for i := range uint64(6) {
 		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, space.Absent)))
 		if i < 3 {
-			l, err := v.copiesFor(nil).acquire(t.Context(), nil, at, false)
+			l, err := v.copiesFor(nil).acquire(t.Context(), nil, at, extras{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -438,7 +438,7 @@ func TestCopiesAreRebuilt(t *testing.T) {
 	v = w.run(dir).latest(w)
 	ask(v, 2)
 	ask(v, w.add(loop.Change{Space: s}))
-	r, err := v.copiesFor(nil).acquire(t.Context(), nil, 3, false)
+	r, err := v.copiesFor(nil).acquire(t.Context(), nil, 3, extras{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -55,8 +55,17 @@ type frozenCopy struct {
 	damaged          bool
 	hasUnlinkedUsers bool
 	drained          chan struct{} // closed once the copy is retired and has no users
-	// commented is set if the SQL comments on tables and columns have been written.
-	commented bool
+	extras           extras
+}
+
+// extras are those contents of a copy that are written only for a query that needs them.
+type extras struct {
+	// comments are the SQL comments on tables and columns. repeats is the table _repeats.
+	comments, repeats bool
+}
+
+func (e extras) include(wanted extras) bool {
+	return (e.comments || !wanted.comments) && (e.repeats || !wanted.repeats)
 }
 
 // copyRef is one query's reference to a copy, valid until release.
@@ -105,10 +114,10 @@ func (a *copyManager) newRef(r *frozenCopy) (*copyRef, error) {
 	return ref, nil
 }
 
-// acquire returns a copy that is recent enough, with SQL comments if requested, and refreshes one if necessary. The
+// acquire returns a copy that is recent enough, with the wanted extras, and refreshes one if necessary. The
 // caller must call release.
-func (a *copyManager) acquire(ctx context.Context, scope *Scope, atLeast uint64, comments bool) (*copyRef, error) {
-	if ref, err := a.refCurrent(scope, atLeast, comments); ref != nil || err != nil {
+func (a *copyManager) acquire(ctx context.Context, scope *Scope, atLeast uint64, wanted extras) (*copyRef, error) {
+	if ref, err := a.refCurrent(scope, atLeast, wanted); ref != nil || err != nil {
 		return ref, err
 	}
 
@@ -124,15 +133,15 @@ func (a *copyManager) acquire(ctx context.Context, scope *Scope, atLeast uint64,
 			scope = current
 		}
 	}
-	if ref, err := a.refCurrent(scope, atLeast, comments); ref != nil || err != nil {
+	if ref, err := a.refCurrent(scope, atLeast, wanted); ref != nil || err != nil {
 		return ref, err
 	}
-	return a.refresh(ctx, scope, max(atLeast, a.v.highestSequence()), comments)
+	return a.refresh(ctx, scope, max(atLeast, a.v.highestSequence()), wanted)
 }
 
 // refCurrent returns a reference to the current copy if it has applied atLeast and is up to date or within
 // QueryLimits.Lag. Otherwise it returns nil.
-func (a *copyManager) refCurrent(scope *Scope, atLeast uint64, comments bool) (*copyRef, error) {
+func (a *copyManager) refCurrent(scope *Scope, atLeast uint64, wanted extras) (*copyRef, error) {
 	latest := a.v.highestSequence()
 
 	// No lag is allowed behind a deletion (C35). The follower records a deletion before it applies it, so lastDeletion
@@ -143,7 +152,7 @@ func (a *copyManager) refCurrent(scope *Scope, atLeast uint64, comments bool) (*
 	defer a.mu.Unlock()
 
 	r := a.current
-	if r == nil || !scope.equal(r.scope) || (comments && !r.commented) {
+	if r == nil || !scope.equal(r.scope) || !r.extras.include(wanted) {
 		return nil, nil
 	}
 
@@ -193,7 +202,7 @@ func (r *frozenCopy) signalIfDrained() {
 // refresh brings a standby file up to the sequence and makes it current. That is the current file itself if no query
 // is using it, so that the second file takes disk space only once queries overlap. The caller holds
 // a.refreshLock, and must release the result.
-func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*copyRef, error) {
+func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64, wanted extras) (*copyRef, error) {
 	a.v.idle.stopUsersOf(a)
 
 	// Pick the standby file, and check that the disk has room for it to grow to the size of the view's own file.
@@ -249,7 +258,7 @@ func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64
 			"file", filepath.Base(standby.path), "reason", err)
 	}
 
-	reached, spaces, err := a.v.catchUpAndClose(ctx, standby, sequence, comments)
+	reached, spaces, err := a.v.catchUpAndClose(ctx, standby, sequence, wanted)
 	if err != nil {
 		return nil, fmt.Errorf("update the view's copy: %w", err)
 	}
@@ -262,7 +271,7 @@ func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64
 		scope:     scope,
 		spaces:    spaces,
 		drained:   make(chan struct{}),
-		commented: comments,
+		extras:    wanted,
 	}
 
 	a.mu.Lock()
@@ -277,7 +286,7 @@ func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64
 // catchUpAndClose brings a file up to the sequence, and closes it so that query processes can open it. A file that was
 // built for another scope is rebuilt from the first change.
 func (v *View) catchUpAndClose(
-	ctx context.Context, standby *follower, sequence uint64, comments bool,
+	ctx context.Context, standby *follower, sequence uint64, wanted extras,
 ) (reached uint64, spaces map[string]*layout, err error) {
 	atLowPriority(func() { // posts and decisions have priority
 		reached, err = v.follow(ctx, standby, sequence)
@@ -288,8 +297,13 @@ func (v *View) catchUpAndClose(
 			}
 		}
 
-		if err == nil && comments {
+		if err == nil && wanted.comments {
 			err = standby.store.writeComments(ctx)
+		}
+		if err == nil && wanted.repeats {
+			if err := standby.store.findRepeats(ctx); err != nil && ctx.Err() == nil { // the query is only slower
+				v.o.Logger.Warn("cannot list the repeated outcomes", "error", err)
+			}
 		}
 		if err == nil {
 			spaces = standby.store.spaces

@@ -1,19 +1,22 @@
--- name: current_outcomes(schema, condition, levels, object, first_posted_at)
+-- name: results_where(schema, condition)
+-- example: condition = true
+SELECT *, false AS _corrects FROM "$schema".outcomes WHERE {condition}
+UNION ALL
+SELECT *, true AS _corrects FROM "$schema".corrections WHERE {condition}
+
+-- name: current_outcomes(results_where, levels, object, first_posted_at)
 -- The newest row of each example and scenario. A row with another scenario, such as a corrected label, supersedes the
 -- earlier ones too, unless the example is evaluated in several scenarios. That is so if its first post has several, or
 -- if they come from undated outcomes. DuckDB pushes filters on the partition's columns down to the tables.
--- example: condition = true
 -- example: levels = weather
 -- example: object = 'object'
 -- example: first_posted_at = 'first_posted_at'
 WITH results AS (
-	SELECT *, false AS _corrects FROM "$schema".outcomes WHERE {condition}
-	UNION ALL
-	SELECT *, true AS _corrects FROM "$schema".corrections WHERE {condition}
+	{results_where}
 ), keyed AS (
 	SELECT
 		*,
-		hash(_task, example, "$object", _captured_by) AS _example,
+		hash(_task, example, "$object") AS _example,
 		hash({levels}) AS _scenario,
 		coalesce("$first_posted_at", posted_at) AS _time,
 		(epoch_us(_time)::HUGEINT << 32) + (_scenario >> 32) AS _ascending,
@@ -32,7 +35,7 @@ WITH results AS (
 		min(_time) OVER same_example AS _first_time
 	FROM keyed
 	WINDOW same_example AS (
-		PARTITION BY model_line, model_version, eval_set, _captured_at, _example
+		PARTITION BY model_line, model_version, eval_set, _captured_at, _captured_by, _example
 		ORDER BY _scenario, _sequence, _row
 		ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING
 	)
@@ -48,3 +51,68 @@ SELECT *
 	)
 FROM compared
 WHERE _ends_scenario AND (_is_newest OR _has_scenarios)
+
+-- name: last_result(schema)
+-- The reference of the latest part with outcomes or corrections. A merged part has a new reference.
+SELECT coalesce(max(_reference), 0)
+FROM (
+	SELECT max(_reference) AS _reference FROM "$schema".outcomes
+	UNION ALL
+	SELECT max(_reference) FROM "$schema".corrections
+)
+
+-- name: has_all_repeats(space, last_result)
+-- within: SELECT {}
+EXISTS (FROM main._repeats_searched WHERE space = $space AND reference >= ({last_result}))
+
+-- name: listed_repeats(space)
+SELECT reference AS _reference, position AS _row FROM main._repeats WHERE space = $space
+
+-- name: competing_results(schema, has_all_repeats, listed_repeats)
+-- The rows among which current_outcomes must choose. DuckDB skips a scan whose condition is false for all rows.
+SELECT *, false AS _corrects FROM "$schema".outcomes WHERE NOT {has_all_repeats}
+UNION ALL
+SELECT *, false FROM "$schema".outcomes SEMI JOIN ({listed_repeats}) USING (_reference, _row) WHERE {has_all_repeats}
+UNION ALL
+SELECT *, true FROM "$schema".corrections
+
+-- name: current_view(schema, has_all_repeats, listed_repeats, first_posted_at, current_outcomes)
+-- An example's only row is its current one, so such rows need no sorting, and a LIMIT ends their scan.
+-- example: first_posted_at = 'first_posted_at'
+SELECT * REPLACE (coalesce("$first_posted_at", posted_at) AS posted_at)
+FROM "$schema".outcomes
+ANTI JOIN ({listed_repeats}) USING (_reference, _row)
+WHERE {has_all_repeats}
+UNION ALL
+FROM ({current_outcomes})
+
+-- name: repeats_searched(space)
+SELECT coalesce(max(reference), 0) FROM _repeats_searched WHERE space = $space
+
+-- name: new_results(results_where)
+-- The versions and times of capture of some rows.
+SELECT
+	list(DISTINCT model_version)::VARCHAR[] AS versions,
+	coalesce(epoch_us(min(_captured_at)), 0) AS first,
+	coalesce(epoch_us(max(_captured_at)), 0) AS last,
+	count(_captured_at) < count(*) AS has_undated
+FROM ({results_where})
+
+-- name: insert_repeats(space, results_where, object)
+-- Lists those of some outcomes whose example has a further row.
+-- example: object = 'object'
+INSERT INTO _repeats
+WITH keyed AS NOT MATERIALIZED (
+	SELECT
+		_reference,
+		_row,
+		_corrects,
+		hash(model_line, model_version, eval_set, _captured_at, _captured_by, _task, example, "$object") AS _key
+	FROM ({results_where})
+)
+SELECT $space, _reference, _row
+FROM keyed
+SEMI JOIN (SELECT _key FROM keyed GROUP BY _key HAVING count(*) > 1) USING (_key)
+WHERE NOT _corrects
+EXCEPT
+FROM _repeats

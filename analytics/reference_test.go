@@ -98,7 +98,7 @@ func tablesOfPage(types map[string]string) string {
 	out.WriteString("## Tables of all spaces\n\n")
 
 	for _, t := range slices.Concat(sharedTables, []sqlTable{assetsView, campaignModelsView}) {
-		if t.name != talliesTable.name {
+		if !strings.HasPrefix(t.name, "_") {
 			list(&t, "")
 		}
 	}

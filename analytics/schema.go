@@ -160,7 +160,7 @@ func (l *layout) viewsDDL() []string {
 		l.gapsDDL(),
 		l.classMetricsDDL(),
 		l.epochsDDL(),
-		createView(l.table(currentOutcomesView.name), l.currentQuery("true")),
+		createView(l.table(currentOutcomesView.name), l.currentViewQuery()),
 	}
 }
 

@@ -192,6 +192,8 @@ var sharedTables = append([]sqlTable{
 		},
 	},
 	talliesTable,
+	repeatsTable,
+	repeatsSearchedTable,
 }, assetTables...)
 
 // campaignModelsView documents the view campaign_models; see campaignModels.

@@ -56,18 +56,20 @@ func (f *queryFiles) release() {
 	_ = os.RemoveAll(f.unionDir) // or else at the next start
 }
 
-// acquire gets the files for a query in a scope. If comments is set, the file that the query opens gets its SQL
-// comments: that is the union file, or else the only copy. The caller must call release, even after an error.
-func (f *queryFiles) acquire(ctx context.Context, v *View, scope *Scope, atLeast uint64, comments bool) (err error) {
+// acquire gets the files for a query in a scope. Any SQL comments go into the file that the query
+// opens: that is the union file, or else the only copy. The caller must call release, even after an error.
+func (f *queryFiles) acquire(ctx context.Context, v *View, scope *Scope, atLeast uint64, wanted extras) (err error) {
 	if scope != nil {
 		f.audience = scope.Audience
 	}
 
 	subscopes := scope.subscopes() // one, or the public and then the private one
 	needsUnion := len(subscopes) > 1
+	ofCopies := wanted
+	ofCopies.comments = wanted.comments && !needsUnion
 	var paths []string
 	for _, subscope := range subscopes {
-		ref, err := v.copiesFor(subscope).acquire(ctx, subscope, atLeast, comments && !needsUnion)
+		ref, err := v.copiesFor(subscope).acquire(ctx, subscope, atLeast, ofCopies)
 		if err != nil {
 			return err
 		}
@@ -93,7 +95,7 @@ func (f *queryFiles) acquire(ctx context.Context, v *View, scope *Scope, atLeast
 	}
 	f.request.Path = filepath.Join(f.unionDir, Catalog+".duckdb")
 	f.request.Attach = paths
-	return private.manager.union.write(ctx, f, comments)
+	return private.manager.union.write(ctx, f, wanted.comments)
 }
 
 // unionFile caches a scope's union file, which changes only with the versions of its spaces.
@@ -188,7 +190,6 @@ func (v *View) Prepare(ctx context.Context, scope Scope) error {
 	return v.whenReached(ctx, scope.Sequence, func(ctx context.Context) error {
 		var files queryFiles
 		defer files.release()
-		const atLeast, comments = 0, false
-		return files.acquire(ctx, v, &scope, atLeast, comments)
+		return files.acquire(ctx, v, &scope, 0 /* atLeast */, extras{})
 	})
 }
