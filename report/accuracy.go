@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -21,9 +22,11 @@ type accuracyRow struct {
 
 // accuracy returns a curve for each wanted slice, with a point for each version of the model line that an arm (a
 // campaign or its control) learns from. wanted[0] is the whole space. If evalSet is empty, the outcomes are those that
-// the campaign learns from.
+// the campaign learns from. choose selects the versions that are needed. If they have no outcomes from the target, the
+// curves have all versions.
 func accuracy(
 	ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, evalSet string, onlyReal bool,
+	choose func([]AccuracyPoint) []AccuracyPoint,
 ) ([][]AccuracyPoint, error) {
 	curves := make([][]AccuracyPoint, len(wanted))
 	if len(a.config.LearnFrom) == 0 {
@@ -61,14 +64,30 @@ func accuracy(
 		}
 		conditions = append(conditions, condition)
 	}
-	if limit := maxCurvePoints / (len(conditions) + 1); len(a.versions) > limit {
-		judged.Where = "model_version IN (" + humanize.List(lists.Map(thinned(a.versions, limit), api.SQLText)) + ")"
+	count := func(versions []string) ([]accuracyRow, error) {
+		judged.Where = "true"
+		if limit := maxCurvePoints / (len(conditions) + 1); len(versions) > limit {
+			versions = thinned(versions, limit)
+		}
+		if len(versions) < len(a.versions) {
+			judged.Where = "model_version IN (" + humanize.List(lists.Map(versions, api.SQLText)) + ")"
+		}
+		if onlyReal {
+			judged.Where += " AND origin = 'real'"
+		}
+		query := queries.Text("accuracy", judged.Query(), verdicts.EachMatch(append(conditions, "true")))
+		return queryRows[accuracyRow](ctx, q, query)
 	}
-	if onlyReal {
-		judged.Where += " AND origin = 'real'"
+
+	chosen := lists.Map(choose(points), func(p AccuracyPoint) string { return p.ModelVersion })
+	if len(chosen) == 0 {
+		return curves, nil
 	}
-	query = queries.Text("accuracy", judged.Query(), verdicts.EachMatch(append(conditions, "true")))
-	rows, err := queryRows[accuracyRow](ctx, q, query)
+	rows, err := count(chosen)
+	hasTarget := slices.ContainsFunc(rows, func(row accuracyRow) bool { return row.Slice == 0 })
+	if err == nil && !hasTarget && len(chosen) < len(points) {
+		rows, err = count(a.versions)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -30,6 +30,8 @@ type Basis struct {
 	set verdicts.Set
 	// onlyReal leaves the synthetic examples of Exam out of the curves.
 	onlyReal bool
+	// onlyLatest leaves out the older points.
+	onlyLatest bool
 }
 
 // chooseBasis compares a campaign, arms[0], with its control, arms[1], if it has one, and chooses the outcomes of the
@@ -201,10 +203,25 @@ func (b *Basis) describeComparison(campaign string) {
 // If there is no comparison on a set, the control keeps only the points
 // that are on the same examples as one of the campaign's.
 func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []SliceAccuracy) error {
-	campaignCurves, err := accuracy(ctx, sql, arms[0], wanted, b.Exam, b.onlyReal)
+	choose := func(points []AccuracyPoint) []AccuracyPoint { return points }
+	if b.onlyLatest {
+		choose = newestPoint
+	}
+	campaignCurves, err := accuracy(ctx, sql, arms[0], wanted, b.Exam, b.onlyReal, choose)
+	if err != nil {
+		return err
+	}
+
+	if b.onlyLatest {
+		campaignCurves[0] = newestPoint(campaignCurves[0])
+		now, _ := last(campaignCurves[0])
+		choose = func(points []AccuracyPoint) []AccuracyPoint {
+			return lists.Filter(points, func(p AccuracyPoint) bool { return p.Round == now.Round || p.Samples == now.Samples })
+		}
+	}
 	controlCurves := make([][]AccuracyPoint, len(wanted))
-	if err == nil && len(arms) > 1 && !arms[1].isBefore() {
-		controlCurves, err = accuracy(ctx, sql, arms[1], wanted, b.controlEvalSet, b.onlyReal)
+	if len(arms) > 1 && !arms[1].isBefore() {
+		controlCurves, err = accuracy(ctx, sql, arms[1], wanted, b.controlEvalSet, b.onlyReal, choose)
 	}
 	if err != nil {
 		return err
@@ -236,6 +253,8 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 	}
 	return nil
 }
+
+func newestPoint(points []AccuracyPoint) []AccuracyPoint { return points[max(0, len(points)-1):] }
 
 // trend returns the points of a curve that are on the same examples as its last.
 func trend(points []AccuracyPoint) []AccuracyPoint {

@@ -83,6 +83,15 @@ func (s *Source) Accuracy(
 	return curves, model, err
 }
 
+// LatestAccuracy returns a curve of the whole space that has only the campaign's newest point, and the control's
+// candidates for its [Counterpart]. Usually, it reads the outcomes of no other versions.
+func (s *Source) LatestAccuracy(ctx context.Context, control *Source, basis *Basis) ([]api.SliceCurves, error) {
+	wanted := chartedSlices(s.Space, nil, nil)
+	basis.onlyLatest = true
+	err := basis.addCurves(ctx, s.Query, s.arms(control), wanted)
+	return curvesOf(wanted), err
+}
+
 // addOrigins adds the failure rates on real and on synthetic examples to the curves of the whole space and of slices.
 // They are those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
 func (s *Source) addOrigins(

@@ -101,8 +101,7 @@ func loadOverview(r *request) (page, error) {
 	return page{Title: "Overview", JSON: "/v1/campaigns?progress=true", Command: command("status"), Data: v}, nil
 }
 
-// loadAccuracies fills in the rows' accuracy, without a chart. It makes the same request as a campaign's page, so the
-// two share the route's cached result.
+// loadAccuracies fills in the rows' accuracy, without a chart.
 func (r *request) loadAccuracies(loader *deferredLoader, rows []campaignRow) {
 	semaphore := make(chan struct{}, overviewQueries)
 	for i := range rows {
@@ -113,7 +112,7 @@ func (r *request) loadAccuracies(loader *deferredLoader, rows []campaignRow) {
 			if ctx.Err() != nil { // a request would start a computation
 				return c, ctx.Err()
 			}
-			curves, err := r.API.Accuracy(ctx, rows[i].Name, api.AccuracyOptions{PreferReal: true})
+			curves, err := r.API.Accuracy(ctx, rows[i].Name, api.AccuracyOptions{PreferReal: true, Latest: true})
 			if err == nil {
 				c.Figure = report.KeyFigures(curves.Slices).Overall
 				c.Against = curves.Control

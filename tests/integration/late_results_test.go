@@ -163,6 +163,10 @@ func TestLateResultsMakeNoOldModelTheNewest(t *testing.T) {
 	if err != nil || accuracy.Model != "net@4" {
 		t.Fatalf("the newest model is %q; %v", accuracy.Model, err)
 	}
+	latest, err := c.client.Accuracy(c.ctx, "late", api.AccuracyOptions{Latest: true})
+	if err != nil || len(latest.Slices) != 1 || !slices.Equal(latest.Slices[0].Campaign, accuracy.Slices[0].Campaign[4:]) {
+		t.Errorf("the latest accuracy is %+v; %v", latest.Slices, err)
+	}
 	want := []string{"1 20", "1-late 20", "2 40", "3 60", "4 80"}
 	var charted []string
 	for _, p := range accuracy.Slices[0].Campaign {

@@ -67,7 +67,7 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 		revision.Inputs += " " + control.outcomes.Inputs + " " + seeds
 	}
 
-	key := []any{slice, out.Control, in.Exam, in.PreferReal}
+	key := []any{slice, out.Control, in.Exam, in.PreferReal, in.Latest}
 	result, err := cachedResult(ctx, c, subject, revision, in.AtLeast, key,
 		func(ctx context.Context) (api.Accuracy, error) {
 			return c.curves(ctx, subject, control, slice, &in.AccuracyOptions, out)
@@ -101,7 +101,7 @@ func (c *routes) curves(
 		basis, err = subject.Basis(ctx, controlSource, o.Exam, o.PreferReal, membership, c.Judge)
 	}
 
-	if err == nil && learns {
+	if err == nil && learns && !o.Latest {
 		query := queries.Text("exams", subject.Schema, subject.Campaign.Name, maxChoices)
 		out.Exams, err = route.Select[string](ctx, c.Queries, query, subject.Sequence)
 	}
@@ -114,7 +114,7 @@ func (c *routes) curves(
 
 	charted := []loop.Slice{slice}
 	var examDecision *api.Decision
-	if len(slice) == 0 {
+	if len(slice) == 0 && !o.Latest {
 		// Chart the boosted slices and, if another campaign generated the exam, the slices that its first round pinned.
 		c.View(ctx, func(s *state.State) {
 			charted = campaigns.Boosted(s.RoundsIn(subject.Campaign.Name, subject.Space.Version))
@@ -125,7 +125,11 @@ func (c *routes) curves(
 		})
 	}
 
-	out.Slices, out.Model, err = subject.Accuracy(ctx, examDecision, charted, controlSource, &basis)
+	if o.Latest {
+		out.Slices, err = subject.LatestAccuracy(ctx, controlSource, &basis)
+	} else {
+		out.Slices, out.Model, err = subject.Accuracy(ctx, examDecision, charted, controlSource, &basis)
+	}
 	out.Verdict = basis.Verdict
 	out.Notes = basis.Caveats
 
