@@ -200,12 +200,8 @@ func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.T
 	}
 
 	result, err := run(ctx, query, atLeast)
-	if stalled, ok := errors.AsType[*analytics.StalledError](err); ok && ctx.Err() == nil {
-		// Not retryable: a retry would wait in vain.
-		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, stalled.Error())
-	}
 	if err != nil {
-		return api.Table{}, err
+		return api.Table{}, withoutRetry(ctx, err)
 	}
 
 	table := api.Table{Columns: []string{}, Rows: result.Rows, Sequence: result.Sequence, Truncated: result.Truncated}
@@ -213,4 +209,17 @@ func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.T
 		table.Columns = append(table.Columns, c.Name)
 	}
 	return table, nil
+}
+
+// Scan runs internal SQL, and passes its rows to a function.
+func (q queries) Scan(ctx context.Context, query string, atLeast uint64, each func(arrow.RecordBatch) error) error {
+	return withoutRetry(ctx, q.TrustedScan(ctx, query, atLeast, each))
+}
+
+// withoutRetry gives the error of a stalled view a status that clients do not retry, since they would wait in vain.
+func withoutRetry(ctx context.Context, err error) error {
+	if stalled, ok := errors.AsType[*analytics.StalledError](err); ok && ctx.Err() == nil {
+		return api.NewProblem(http.StatusInsufficientStorage, stalled.Error())
+	}
+	return err
 }

@@ -57,6 +57,9 @@ func (b budget) configureView(o *analytics.Options) {
 	o.Queries.Memory = b.shared / 20
 }
 
+// historyMemory returns the limit for the cached counts of model lines.
+func (b budget) historyMemory() int { return int(b.shared / 16) }
+
 // gateMemory returns the limit for the samples and decoded images at the gates.
 func (b budget) gateMemory() int64 { return b.shared / 2 }
 

@@ -219,7 +219,11 @@ func (p *process) serve(
 		OmitsEndNotices: o.Project,
 	})
 	late.Coordinator = coord
-	late.history = history.NewReader(queries{View: view, internal: true}.Query)
+	late.history = history.NewReader(history.Options{
+		Query:      queries{View: view, internal: true}.Query,
+		Scan:       queries{View: view}.Scan,
+		CacheBytes: memory.historyMemory(),
+	})
 
 	// The two ways in which data arrives: samples through the workers' hub, and outcomes through ingestion.
 	var uploads gpuworker.Uploads

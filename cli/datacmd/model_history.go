@@ -23,6 +23,9 @@ import (
 // historyNights is the number of evaluations that `hone model history` prints as a table.
 const historyNights = 21
 
+// historyListed is the number of open alerts, and of other series, that it lists.
+const historyListed = 10
+
 func historyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "history",
@@ -64,21 +67,7 @@ func writeHistory(w io.Writer, h *api.ModelHistory) {
 		fmt.Fprintf(w, "No real outcome of %s is in %s.\n", h.ModelLine, humanize.Printable(h.Slice))
 	}
 
-	var fields []string
-	for _, a := range h.Alerts {
-		if a.Until == "" {
-			fields = append(fields, "alert", a.Summary+humanize.Optional(" %s", describe.AlertChange(&a)))
-		}
-	}
-	for _, s := range h.Series {
-		if s != h.HistorySeries {
-			selection := "--eval-set " + humanize.ShellQuote(s.EvalSet) + humanize.Optional(" --task %s", s.Task)
-			if s.CapturedBy != "" {
-				selection += " --captured-by " + humanize.ShellQuote(s.CapturedBy)
-			}
-			fields = append(fields, "also", selection)
-		}
-	}
+	fields := slices.Concat(alertFields(h), otherSeriesFields(h))
 	for _, metric := range h.Metrics {
 		if metric != h.Metric {
 			fields = append(fields, "also", "--metric "+metric)
@@ -91,6 +80,36 @@ func writeHistory(w io.Writer, h *api.ModelHistory) {
 		fmt.Fprintln(w)
 		cmdutil.WriteFields(w, fields...)
 	}
+}
+
+// alertFields lists the open alerts, those of the shown source first.
+func alertFields(h *api.ModelHistory) (fields []string) {
+	own := lists.Filter(h.Alerts, func(a api.Alert) bool { return a.Until == "" && a.CapturedBy == h.CapturedBy })
+	others := lists.Filter(h.Alerts, func(a api.Alert) bool { return a.Until == "" && a.CapturedBy != h.CapturedBy })
+	open := slices.Concat(own, others)
+	for _, a := range lists.Head(open, historyListed) {
+		fields = append(fields, "alert", a.Summary+humanize.Optional(" %s", describe.AlertChange(&a)))
+	}
+	if more := len(open) - historyListed; more > 0 {
+		fields = append(fields, "alert", humanize.Thousands(more)+" more: hone alert list")
+	}
+	return fields
+}
+
+// otherSeriesFields lists the flags that select the other series.
+func otherSeriesFields(h *api.ModelHistory) (fields []string) {
+	others := lists.Filter(h.Series, func(s api.HistorySeries) bool { return s != h.HistorySeries })
+	for _, s := range lists.Head(others, historyListed) {
+		selection := "--eval-set " + humanize.ShellQuote(s.EvalSet) + humanize.Optional(" --task %s", s.Task)
+		if s.CapturedBy != "" {
+			selection += " --captured-by " + humanize.ShellQuote(s.CapturedBy)
+		}
+		fields = append(fields, "also", selection)
+	}
+	if more := len(others) - historyListed; more > 0 {
+		fields = append(fields, "also", humanize.Thousands(more)+" more series, which --output json lists")
+	}
+	return fields
 }
 
 // writeNights prints the table of the latest nights.

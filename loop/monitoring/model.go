@@ -21,16 +21,26 @@ const (
 // maxEndedAlerts is the number of the latest ended alerts that are returned for the series on the same examples.
 const maxEndedAlerts = 50
 
-// Model is the history of a model line in one space.
+// Model is the history of a model line in one space, on the examples from one source.
 type Model struct {
 	Name   string
 	Series []Series
+	// LineOutlines lists the series of all the line's sources. It is nil if there is no other source.
+	LineOutlines func() []Outline
 	// Limits correspond to the entries of each night's Selected.
 	Limits []Limit
 	// Space names the space, whose newest version SpaceVersion was stored at SpaceAt.
 	Space        string
 	SpaceVersion int
 	SpaceAt      int64
+}
+
+// outlines lists the series of all the line's sources.
+func (m *Model) outlines() []Outline {
+	if m.LineOutlines == nil {
+		return Outlines(m.Series)
+	}
+	return m.LineOutlines()
 }
 
 // ModelAlert is an alert on a model's results.

@@ -45,7 +45,7 @@ func (m *Model) Notes(s *Series) (notes []string) {
 	if s.IsDated && last.PostedAt-last.At > MaxSilence.Microseconds() {
 		add("The latest examples were captured on %s, too long before their post to raise an alert.", dateOf(last.At))
 	}
-	if twin := lists.Find(m.Series, s.mayBeSameSource); twin != nil {
+	if twin := lists.Find(m.outlines(), s.mayBeSameSource); twin != nil {
 		add("The sources %q and %q are watched separately. If they are one camera or site, post the same captured_by for both.",
 			s.Source, twin.Source)
 	}
@@ -69,14 +69,14 @@ func (m *Model) Notes(s *Series) (notes []string) {
 }
 
 // mayBeSameSource reports whether another dated series has this one's source in another spelling, or either has none.
-func (s *Series) mayBeSameSource(other *Series) bool {
+func (s *Outline) mayBeSameSource(other *Outline) bool {
 	isAlike := strings.EqualFold(s.Source, other.Source) || s.Source == "" || other.Source == ""
 	return s.IsDated && other.IsDated && s.Source != other.Source && isAlike
 }
 
 // needsDates reports whether the newest version keeps getting results without dates, as a deployed model does.
 func (m *Model) needsDates() bool {
-	if slices.ContainsFunc(m.Series, func(s Series) bool { return s.IsDated }) {
+	if slices.ContainsFunc(m.outlines(), func(s Outline) bool { return s.IsDated }) {
 		return false
 	}
 

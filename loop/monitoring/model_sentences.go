@@ -200,10 +200,15 @@ func (m *Model) historyCommand(s *Series, slice Slice) string {
 		}
 	}
 
-	if slices.ContainsFunc(m.Series, func(other Series) bool { return other.Name != s.Name }) {
+	// A command that names no source chooses among the series of all.
+	others := Outlines(m.Series)
+	if s.Source == "" {
+		others = m.outlines()
+	}
+	if slices.ContainsFunc(others, func(other Outline) bool { return other.Name != s.Name }) {
 		add("eval-set", s.Name)
 	}
-	if slices.ContainsFunc(m.Series, func(other Series) bool { return other.Task != s.Task }) {
+	if slices.ContainsFunc(others, func(other Outline) bool { return other.Task != s.Task }) {
 		add("task", s.Task)
 	}
 	add("captured-by", s.Source)

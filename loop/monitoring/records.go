@@ -52,7 +52,7 @@ type Comparison struct {
 	Match        Match
 }
 
-// Records has a line's results on real examples.
+// Records has a line's results on real examples from one source.
 type Records struct {
 	// Sealed lists the sealed versions in order.
 	Sealed []Version
@@ -64,15 +64,11 @@ type Records struct {
 	Comparisons []Comparison
 }
 
-// Series returns the line's series. Dated ones come first, and then those with most outcomes in the latest versions.
+// Series returns the series, in the order of [Rank].
 func (r *Records) Series() []Series {
-	dated := r.datedSeries()
-	undated := r.undatedSeries()
-	for _, some := range [][]*Series{dated, undated} {
-		lists.SortByDescending(some, func(s *Series) float64 { return s.weight })
-	}
-
-	return lists.Map(slices.Concat(dated, undated), func(s *Series) Series {
+	all := slices.Concat(r.datedSeries(), r.undatedSeries())
+	slices.SortStableFunc(all, func(a, b *Series) int { return compareRanks(&a.Outline, &b.Outline) })
+	return lists.Map(all, func(s *Series) Series {
 		s.addSteps(r.Comparisons)
 		return *s
 	})
@@ -89,7 +85,8 @@ func (r *Records) datedSeries() []*Series {
 
 	series := map[string]*Series{}
 	for stream := range days {
-		s := &Series{Stream: stream, Name: DatedSeries, pattern: DatedSeries, patterns: map[string]bool{}}
+		s := &Series{Outline: Outline{Stream: stream, Name: DatedSeries}, pattern: DatedSeries}
+		s.Nights = make([]Night, 0, len(days[stream]))
 		for _, evaluations := range lists.SortedValues(days[stream]) {
 			lists.SortByDescending(evaluations, func(e Evaluation) float64 { return e.Fresh.Rows })
 			s.addNight(evaluations[0].Day, evaluations)
@@ -126,8 +123,7 @@ func (r *Records) undatedSeries() []*Series {
 		pattern := first[useOf(e).key()]
 		key := e.key() + pattern
 		if series[key] == nil {
-			series[key] = &Series{Stream: e.Stream, Name: nameOf(e.EvalSet), pattern: pattern}
-			series[key].patterns = map[string]bool{}
+			series[key] = &Series{Outline: Outline{Stream: e.Stream, Name: nameOf(e.EvalSet)}, pattern: pattern}
 		}
 		return series[key]
 	}
@@ -205,7 +201,7 @@ func (s *Series) repeatsExamples(e *Evaluation) bool {
 // addSet widens the series' name to cover a set.
 func (s *Series) addSet(evalSet string) {
 	pattern := patternOf(evalSet)
-	s.patterns[pattern] = true
+	s.patterns = lists.AppendUnique(s.patterns, pattern)
 	switch {
 	case s.IsDated:
 	case firstWord(pattern) != firstWord(s.pattern):
@@ -245,7 +241,7 @@ func (s *Series) addSteps(comparisons []Comparison) {
 
 		i, hasNight := positions[c.Newer.Name]
 		hasSameExamples := c.Match.Differing <= maxDiffering && (!c.Match.IsUncertain || hasRepeats[c.Newer.Name])
-		if hasNight && hasSameExamples && (s.IsDated || s.patterns[patternOf(c.EvalSet)]) {
+		if hasNight && hasSameExamples && (s.IsDated || s.hasPatternOf(c.EvalSet)) {
 			s.steps[i].older = c.Older
 			s.steps[i].Pair = s.steps[i].Plus(c.Pair)
 			s.steps[i].evalSets = lists.AppendUnique(s.steps[i].evalSets, c.EvalSet)

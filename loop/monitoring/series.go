@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 	"slices"
@@ -28,22 +29,49 @@ func (s Stream) key() string {
 	return fmt.Sprintf("%q %q %v %v", s.Task, s.Source, s.IsDated, s.Measure)
 }
 
-// Series has a line's results in one stream: all dated results, or the undated ones on related evaluation sets.
-type Series struct {
+// Outline names a series.
+type Outline struct {
 	Stream
 	// Name is DatedSeries, or the sets' name with * for what differs.
-	Name   string
+	Name string
+
+	// patterns has those of all its sets.
+	patterns []string
+	// weight ranks the series of a line.
+	weight float64
+}
+
+// Outlines returns the outline of each series.
+func Outlines(all []Series) []Outline {
+	return lists.Map(all, func(s Series) Outline { return s.Outline })
+}
+
+// Rank sorts outlines. Dated ones come first, and then those with most outcomes in the latest versions.
+func Rank(all []Outline) {
+	slices.SortStableFunc(all, func(a, b Outline) int { return compareRanks(&a, &b) })
+}
+
+func compareRanks(a, b *Outline) int {
+	switch {
+	case a.IsDated == b.IsDated:
+		return cmp.Compare(b.weight, a.weight)
+	case a.IsDated:
+		return -1
+	}
+	return 1
+}
+
+// Series has a line's results in one stream: all dated results, or the undated ones on related evaluation sets.
+type Series struct {
+	Outline
 	Nights []Night
 
-	// pattern is that of its first set, and so identifies it. patterns has those of all its sets.
-	pattern  string
-	patterns map[string]bool
+	// pattern is that of its first set, and so identifies it.
+	pattern string
 	// steps compare its versions with their predecessors, in order.
 	steps []step
 	// laterVersions were sealed after the version of its last undated night.
 	laterVersions []Version
-	// weight ranks the series of a line.
-	weight float64
 	// hasGrown is set once a version of its set has had both new examples and those of the previous version.
 	hasGrown bool
 }
@@ -58,10 +86,14 @@ type step struct {
 }
 
 // Has reports whether a name is that of the series, or of a set that would belong to it.
-func (s *Series) Has(evalSet string) bool { return evalSet == s.Name || s.patterns[patternOf(evalSet)] }
+func (s *Outline) Has(evalSet string) bool { return evalSet == s.Name || s.hasPatternOf(evalSet) }
+
+func (s *Outline) hasPatternOf(evalSet string) bool {
+	return slices.Contains(s.patterns, patternOf(evalSet))
+}
 
 // Title names the series' examples in a sentence.
-func (s *Series) Title() string {
+func (s *Outline) Title() string {
 	title := "real examples" + humanize.Optional(" from %s", quoted(s.Source))
 	if !s.IsDated && s.Name != loop.NoEvalSet && s.Name != "*" {
 		title += " in the set " + s.Name

@@ -17,7 +17,13 @@ import (
 var number = regexp.MustCompile(`[0-9]+`)
 
 // patternOf returns the name of an evaluation set without its version, and with * for each number.
-func patternOf(evalSet string) string { return number.ReplaceAllString(nameOf(evalSet), "*") }
+func patternOf(evalSet string) string {
+	name := nameOf(evalSet)
+	if !strings.ContainsAny(name, "0123456789") { // much faster
+		return name
+	}
+	return number.ReplaceAllString(name, "*")
+}
 
 func nameOf(evalSet string) string { return cmp.Or(humanize.Unversioned(evalSet), loop.NoEvalSet) }
 

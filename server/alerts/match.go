@@ -47,11 +47,17 @@ func match(alerts, findings []state.Alert, now int64) (findingOf []*state.Alert,
 		distance int64
 	}
 
+	byTopic := map[string][]int{}
+	for a := range alerts {
+		topic := topicOf(&alerts[a])
+		byTopic[topic] = append(byTopic[topic], a)
+	}
+
 	var pairs []pair
 	for f, finding := range findings {
 		since := cmp.Or(finding.Since, now)
 		finding.Since = cmp.Or(finding.Since, now-reopenWithin)
-		for a := range alerts {
+		for _, a := range byTopic[topicOf(&finding)] {
 			p := pair{a, f, relate(&alerts[a], &finding), distance(alerts[a].Since, since)}
 			if alerts[a].Key != finding.Key {
 				p.distance += maxShift
@@ -81,6 +87,7 @@ func match(alerts, findings []state.Alert, now int64) (findingOf []*state.Alert,
 	return findingOf, isKnown
 }
 
+// relate compares an alert with a finding of the same topic.
 func relate(a, finding *state.Alert) relation {
 	isOld := predatesUpgrade(a, finding)
 	shift := distance(a.Since, finding.Since)
@@ -94,7 +101,7 @@ func relate(a, finding *state.Alert) relation {
 		return overlapping
 	case isOld:
 		return beforeUpgrade
-	case isNear && haveSameTopic(a, finding):
+	case isNear && isOfResults(a):
 		return shifted
 	}
 	return unrelated
@@ -103,15 +110,15 @@ func relate(a, finding *state.Alert) relation {
 // predatesUpgrade reports whether a finding is of an event that earlier rules have stored as the alert.
 func predatesUpgrade(a, finding *state.Alert) bool {
 	wasSeen := a.UpgradedAt != 0 && finding.Since <= a.UpgradedAt
-	return wasSeen && timeBetween(a, finding) <= maxShift && haveSameTopic(a, finding)
+	return wasSeen && timeBetween(a, finding) <= maxShift && isOfResults(a)
 }
 
-// haveSameTopic reports whether two alerts are on a loss in one series, or on one limit.
-func haveSameTopic(a, b *state.Alert) bool {
-	if isOfLoss(a) && isOfLoss(b) {
-		return slices.Equal(seriesInKey(a), seriesInKey(b))
+// topicOf returns the series of an alert on a loss, and otherwise the alert's key. Only alerts of one topic are related.
+func topicOf(a *state.Alert) string {
+	if isOfLoss(a) {
+		return "loss of " + strings.Join(seriesInKey(a), "/")
 	}
-	return isOfResults(a) && a.Key == b.Key
+	return a.Key
 }
 
 func isOfLoss(a *state.Alert) bool { return a.Rule == api.RuleFailures || a.Rule == api.RuleVersion }

@@ -1,10 +1,13 @@
 package alerts
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -31,6 +34,9 @@ type Subject struct {
 	Name string
 	// Revision changes whenever Find may have another result.
 	Revision string
+	// Title names the subject in a sentence. The alert that says that it cannot be examined has the other names.
+	Title                     string
+	Space, ModelLine, Dataset string
 	// Find returns the problems that last, and any ended ones that it knows, oldest first. It runs without the state's
 	// lock. An alert needs no Subject, and its Key must only be unique within the subject. Since may be 0, if unknown.
 	Find func(ctx context.Context) ([]state.Alert, error)
@@ -55,13 +61,25 @@ const (
 	pollInterval = time.Second
 	// After examining a subject, the monitor leaves it alone for restFactor times as long as that took. A subject that
 	// changes all the time then takes a bounded share of the CPU.
-	restFactor = 4
+	restFactor = 10
 	maxRest    = 20 * time.Second
+	// A failed examination is repeated at once. If that fails too, it raises an alert, and is repeated after retryAfter.
 	retryAfter = 30 * time.Second
+	// maxRecorded bounds the alerts of one command.
+	maxRecorded = 200
 )
 
-// errIncomplete is returned by a Find whose inputs are still arriving. The monitor soon calls it again.
-var errIncomplete = errors.New("the subject's inputs are incomplete")
+// partialError is returned by a Find whose findings cover only a part of its subject.
+type partialError struct {
+	// covers reports whether a stored alert is on that part. The others stay as they are.
+	covers func(*state.Alert) bool
+	// cause says why a part cannot be examined, or is nil.
+	cause error
+	// isUnfinished asks the monitor to call Find again soon.
+	isUnfinished bool
+}
+
+func (e *partialError) Error() string { return fmt.Sprint("a part was not examined: ", e.cause) }
 
 // Monitor keeps the stored alerts up to date while its node leads.
 type Monitor struct{ options Options }
@@ -88,10 +106,11 @@ func (m *Monitor) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// examination is the last look at a subject. Its revision is nil if it failed.
+// examination is the last look at a subject. Its revision is nil unless it was complete.
 type examination struct {
 	revision  *string
 	notBefore time.Time
+	hasFailed bool
 }
 
 func (e examination) isDue(subject *Subject) bool {
@@ -113,21 +132,9 @@ func (m *Monitor) watch(ctx context.Context, source Source) {
 				continue
 			}
 
-			began := time.Now()
-			err := m.examine(ctx, &subject, leadingSince)
-			switch {
-			case ctx.Err() != nil:
+			last[subject.Name] = m.examine(ctx, &source, &subject, last[subject.Name], leadingSince)
+			if ctx.Err() != nil {
 				return
-			case errors.Is(err, errIncomplete):
-				last[subject.Name] = examination{notBefore: time.Now().Add(pollInterval + time.Since(began))}
-			case err != nil:
-				m.options.Logger.Warn("cannot check for alerts; retrying", "subject", subject.Name, "error", err)
-				last[subject.Name] = examination{notBefore: time.Now().Add(retryAfter)}
-			case source.IsIncremental:
-				last[subject.Name] = examination{revision: &subject.Revision}
-			default:
-				rest := min(restFactor*time.Since(began), maxRest)
-				last[subject.Name] = examination{&subject.Revision, time.Now().Add(rest)}
 			}
 		}
 	}
@@ -179,27 +186,77 @@ func found(alerts []state.Alert) func(context.Context) ([]state.Alert, error) {
 	return func(context.Context) ([]state.Alert, error) { return alerts, nil }
 }
 
-// examine finds a subject's problems, and records what has changed.
-func (m *Monitor) examine(ctx context.Context, subject *Subject, leadingSince int64) error {
-	findings, err := subject.Find(ctx)
-	if err != nil {
+// examine finds a subject's problems, and records what has changed. That includes whether it can be examined.
+func (m *Monitor) examine(
+	ctx context.Context, source *Source, subject *Subject, last examination, leadingSince int64,
+) (next examination) {
+	began := time.Now()
+	var findings []state.Alert
+	err := recovering(func() (err error) {
+		findings, err = subject.Find(ctx)
 		return err
+	})
+
+	outcome, isPartial := errors.AsType[*partialError](err)
+	if !isPartial {
+		outcome = &partialError{covers: func(*state.Alert) bool { return err == nil }, cause: err}
 	}
+	if isPartial || err == nil {
+		isCovered := func(a *state.Alert) bool { return !isUnchecked(a) && outcome.covers(a) }
+		outcome.cause = cmp.Or(outcome.cause, m.record(ctx, subject, findings, isCovered, leadingSince))
+	}
+	if ctx.Err() != nil {
+		return next
+	}
+
+	next.hasFailed = outcome.cause != nil
+	if next.hasFailed {
+		m.options.Logger.Warn("cannot check for alerts; retrying", "subject", subject.Name, "error", outcome.cause)
+	}
+	if !next.hasFailed || last.hasFailed {
+		if err := m.record(ctx, subject, unchecked(subject, outcome.cause), isUnchecked, leadingSince); err != nil {
+			m.options.Logger.Warn("cannot record alerts; retrying", "subject", subject.Name, "error", err)
+			next.hasFailed = true
+		}
+	}
+
+	took := time.Since(began)
+	var rest time.Duration
+	switch {
+	case outcome.isUnfinished:
+		rest = min(took, maxRest)
+	case next.hasFailed && last.hasFailed:
+		rest = retryAfter
+	case next.hasFailed:
+	case source.IsIncremental:
+		next.revision = &subject.Revision
+	default:
+		next.revision = &subject.Revision
+		rest = min(restFactor*took, maxRest)
+	}
+	next.notBefore = time.Now().Add(rest)
+	return next
+}
+
+// record makes those stored alerts of a subject that some findings cover agree with them.
+func (m *Monitor) record(
+	ctx context.Context, subject *Subject, findings []state.Alert, covers func(*state.Alert) bool, leadingSince int64,
+) error {
 	findings = lists.Map(findings, func(a state.Alert) state.Alert {
 		a.Subject = subject.Name
 		a.Key = subject.Name + "/" + a.Key
 		return a
 	})
 
-	var stored []state.Alert
-	m.options.Log.View(func(s *state.State) {
-		stored = lists.Filter(s.Alerts(), func(a state.Alert) bool { return a.Subject == subject.Name })
-	})
+	var all []state.Alert
+	m.options.Log.View(func(s *state.State) { all = s.Alerts() })
+	stored := lists.Filter(all, func(a state.Alert) bool { return a.Subject == subject.Name && covers(&a) })
 
-	changed := reconcile(stored, findings, leadingSince, time.Now().UnixMicro())
-	if len(changed) == 0 {
-		return nil
+	for changed := range slices.Chunk(reconcile(stored, findings, leadingSince, time.Now().UnixMicro()), maxRecorded) {
+		command := state.Command{RecordAlerts: &state.RecordAlerts{Alerts: changed}}
+		if _, err := m.options.Log.Propose(ctx, command); err != nil {
+			return err
+		}
 	}
-	_, err = m.options.Log.Propose(ctx, state.Command{RecordAlerts: &state.RecordAlerts{Alerts: changed}})
-	return err
+	return nil
 }

@@ -21,6 +21,8 @@ func Nights() Source {
 		return lists.Map(s.Loops(), func(l state.Loop) Subject {
 			return Subject{
 				Name:     l.Name,
+				Title:    "the loop " + l.Name,
+				Space:    l.Name,
 				Revision: fmt.Sprint(l.Revision, now.Truncate(time.Hour).Unix()),
 				Find:     func(context.Context) ([]state.Alert, error) { return nightAlerts(&l, now), nil },
 			}

@@ -60,13 +60,6 @@ func (f *factor) has(level string) string {
 	return f.column + " IN (" + sqlTexts(values) + ")"
 }
 
-func columnsOf(factors []factor) []string {
-	return lists.Map(factors, func(f factor) string { return f.column + "::VARCHAR" })
-}
-
-// scenarioOf returns the SQL list of all that is known about an outcome's example.
-func scenarioOf(s *loop.Space) string { return strings.Join(columnsOf(factorsOf(s)), ", ") }
-
 // HasClasses reports whether a space's outcomes have the built-in column label, which a factor, a derived label or a
 // metric of that name replaces.
 func HasClasses(s *loop.Space) bool {
@@ -88,9 +81,7 @@ func measuresOf(s *loop.Space) []monitoring.Measure {
 	return all
 }
 
-func lossesOf(measures []monitoring.Measure) string {
-	return strings.Join(lists.Map(measures, lossOf), ", ")
-}
+func hasMeasure(m monitoring.Measure) string { return queries.Text("hasMeasure", lossOf(m)) }
 
 // lossOf returns the SQL for an outcome's loss, as [monitoring.Count] defines it.
 func lossOf(m monitoring.Measure) string {

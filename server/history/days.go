@@ -1,58 +1,30 @@
 package history
 
 import (
-	"context"
 	"slices"
+	"sort"
 	"time"
 
 	"hone/internal/lists"
-	"hone/verdicts"
 )
 
-// This file finds the days on which a line's examples were captured, and tells when their rows have changed.
+// This file finds the days on which a line's examples were captured.
 
 // day is a day of capture, with the number of its rows and a checksum of their posts.
-type day struct{ Start, Rows, Checksum int64 }
-
-func (d day) size() int64 { return d.Rows }
+type day struct {
+	start, rows, checksum int64
+	// evaluations counts the combinations of a version and a set.
+	evaluations int
+}
 
 func (d day) plus(other day) day {
-	return day{other.Start, d.Rows + other.Rows, d.Checksum + other.Checksum}
+	return day{other.start, d.rows + other.rows, d.checksum + other.checksum, d.evaluations + other.evaluations}
 }
 
-// versionDay is a row of the query days.
+// versionDay has one version's rows of a day.
 type versionDay struct {
-	Version               string
-	IsDated, IsCorrected  bool
-	Start, Rows, Checksum int64
-	FirstPost             int64
-}
-
-func (d *versionDay) day() day { return day{d.Start, d.Rows, d.Checksum} }
-
-func (r *reading) readDays(ctx context.Context, versions []Version) ([][]versionDay, error) {
-	names := lists.Map(versions, func(v Version) string { return v.Name })
-	query := queries.Text("days", r.source.Schema, r.Name, sqlTexts(names))
-	rows, err := verdicts.Rows[versionDay](ctx, r.source, query)
-
-	found := map[string][]versionDay{}
-	for _, row := range rows {
-		found[row.Version] = append(found[row.Version], row)
-	}
-	return lists.Map(names, func(name string) []versionDay { return found[name] }), err
-}
-
-// days returns the days of all versions, in order.
-func (r *reading) days() []day {
-	all := map[int64]day{}
-	for _, ofVersion := range r.cache.days {
-		for _, d := range ofVersion {
-			if d.IsDated {
-				all[d.Start] = all[d.Start].plus(d.day())
-			}
-		}
-	}
-	return lists.SortedValues(all)
+	day
+	firstPost int64
 }
 
 // datedVersion is a version with its dated results. Its At is that of their first post, or of an earlier seal.
@@ -61,25 +33,40 @@ type datedVersion struct {
 	days []versionDay
 }
 
+// daysFrom returns the version's days that begin at start or later.
+func (v *datedVersion) daysFrom(start int64) []versionDay {
+	return v.days[sort.Search(len(v.days), func(i int) bool { return v.days[i].start >= start }):]
+}
+
 // datedVersions returns the versions that have dated results, in order.
-func (r *reading) datedVersions() (all []datedVersion) {
-	for _, v := range slices.Concat(r.Versions, r.Open) {
-		days := lists.Filter(r.cache.days[v], func(d versionDay) bool { return d.IsDated })
-		if len(days) == 0 {
+func (h *History) datedVersions() (all []datedVersion) {
+	for _, v := range slices.Concat(h.line.Versions, h.line.Open) {
+		if h.inventories[v] == nil || len(h.inventories[v].days) == 0 {
 			continue
 		}
 
-		dated := datedVersion{versionRows{Version: v.Version}, days}
-		for _, d := range days {
-			dated.rows += d.Rows
-			if dated.At == 0 || d.FirstPost < dated.At {
-				dated.At = d.FirstPost
+		dated := datedVersion{versionRows{Version: v.Version}, h.inventories[v].days}
+		for _, d := range dated.days {
+			dated.rows += d.rows
+			if dated.At == 0 || d.firstPost < dated.At {
+				dated.At = d.firstPost
 			}
 		}
 		all = append(all, dated)
 	}
 	lists.SortBy(all, func(v datedVersion) int64 { return v.At })
 	return all
+}
+
+// daysOf returns the days of all versions, in order.
+func daysOf(versions []datedVersion) []day {
+	all := map[int64]day{}
+	for _, v := range versions {
+		for _, d := range v.days {
+			all[d.start] = all[d.start].plus(d.day)
+		}
+	}
+	return lists.SortedValues(all)
 }
 
 // capturedBetween returns the SQL condition that an example was captured on or between two days.

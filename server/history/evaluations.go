@@ -1,180 +1,335 @@
 package history
 
 import (
-	"context"
-	"strings"
+	"cmp"
+	"iter"
+	"slices"
 
-	"hone/internal/lists"
-	"hone/loop/aggregate"
 	"hone/loop/monitoring"
-	"hone/verdicts"
 )
 
+// minGroups is the number of groups that can show their variance. The rows of fewer groups are taken to agree.
+const minGroups = 5
+
+// evaluationCounter counts the rows of a table by evaluation and measure, one shard after another.
+type evaluationCounter struct {
+	*table
+	ids          map[evaluationKey]int32
+	all          []*evaluationCounts
+	older, newer results
+	// pending has the rows of each evaluation that are still to be counted.
+	pending scratch[[]matchedRow]
+}
+
+type evaluationKey struct {
+	stream int32
+	// day is that of the capture, or the number of the day of a late post.
+	day    int64
+	isLate bool
+}
+
+// matchedRow is a row's position, with what an earlier result on its example shows.
+type matchedRow struct {
+	row                               int32
+	isKnown, contradicts, isUncertain bool
+}
+
+// The kinds of rows that an evaluation counts separately. Only a metric has totals.
 const (
-	// An evaluation keeps the maxLevels most frequent levels of each factor, and its maxCells largest cells.
-	maxLevels = 1000
-	maxCells  = 1000
-
-	isUndated = "_captured_at IS NULL"
-
-	// A seal removes the superseded rows. Until further results arrive, the table equals the view, and is much faster.
-	sealedOutcomes  = "outcomes"
-	currentOutcomes = "current_outcomes"
+	freshRows = iota
+	knownRows
+	classTotals
+	wholeSetTotals
+	rowKinds
 )
 
-// realOutcomes returns the query for those outcomes of some versions that meet a condition.
-func (r *reading) realOutcomes(table string, versions []string, condition string) string {
-	return queries.Text("realOutcomes", r.source.Schema, table, r.Name, sqlTexts(versions), condition)
+type evaluationCounts struct {
+	evaluationKey
+	// sums has an entry for each measure and kind of rows, which is nil without such rows.
+	sums []*rowSums
 }
 
-func (r *reading) readUndated(ctx context.Context, pairs []versionPair) ([][]monitoring.Evaluation, error) {
-	outcomes, values := r.outcomesOf(pairs)
-	all, err := r.evaluations(ctx, queries.Text("undatedOutcomes", outcomes, values, scenarioOf(r.Space)))
+// rowSums describes some rows in one measure.
+type rowSums struct {
+	monitoring.Count
+	firstPost                       int64
+	contradictions                  float64
+	isUncertain, hasFalseDetections bool
+	// cells has each scenario once for each shard.
+	cells  []cell
+	shards int
 
-	byVersion := map[string][]monitoring.Evaluation{}
-	for _, e := range all {
-		byVersion[e.Version.Name] = append(byVersion[e.Version.Name], e)
+	// The sums over the complete groups are of n², n·k and k², for n rows with the loss k.
+	groups, nn, nk, kk float64
+	named              groupTotals
+}
+
+func (s *rowSums) addGroup(g groupSum) {
+	s.groups++
+	s.nn += g.x * g.x
+	s.nk += g.x * g.y
+	s.kk += g.y * g.y
+}
+
+// designEffect returns the variance between the groups, over that of independent rows.
+func (s *rowSums) designEffect() float64 {
+	rowsPerGroup := s.nn / s.Rows
+	mean := s.Mean()
+	variance := s.Squares - s.Loss*mean
+	if s.groups < minGroups || variance <= 0 {
+		return rowsPerGroup
 	}
-	return lists.Map(pairs, func(p versionPair) []monitoring.Evaluation {
-		found := byVersion[p.newer.Name]
-		for i := range found {
-			found[i].Version = p.newer.Version
-		}
-		return found
-	}), err
+	return min((s.kk-2*mean*s.nk+mean*mean*s.nn)/variance, rowsPerGroup)
 }
 
-// readDated reads some days, which are in order. Of their evaluations' versions, it sets only the names.
-func (r *reading) readDated(ctx context.Context, days []day) ([][]monitoring.Evaluation, error) {
-	starts := lists.Map(days, func(d day) int64 { return d.Start })
-	isWanted := lists.Set(starts)
-	versions := map[string]bool{}
-	for _, ofVersion := range r.cache.days {
-		for _, d := range ofVersion {
-			if d.IsDated && isWanted[d.Start] {
-				versions[d.Version] = true
+func newEvaluationCounter(t *table) *evaluationCounter {
+	return &evaluationCounter{table: t, ids: map[evaluationKey]int32{}}
+}
+
+// addDated counts the table's dated rows. An example counts once: with the version that was the first to post results
+// of its day, and in the set to which that version has posted it last.
+func (c *evaluationCounter) addDated(versions map[string]*datedVersion) {
+	versionOf := func(r *row) string { return c.streams[r.stream].version }
+	firstPost := func(r *row) int64 {
+		if days := versions[versionOf(r)].daysFrom(r.day); len(days) > 0 && days[0].start == r.day {
+			return min(days[0].firstPost, r.postedAt)
+		}
+		return r.postedAt
+	}
+	precedes := func(a, b *row) bool {
+		if versionOf(a) == versionOf(b) {
+			return c.isNewer(a, b)
+		}
+		return cmp.Or(cmp.Compare(firstPost(a), firstPost(b)), cmp.Compare(versionOf(a), versionOf(b))) < 0
+	}
+
+	counted := make([]*row, len(c.exampleIDs))
+	for i := range c.rows {
+		if r := &c.rows[i]; counted[r.example] == nil || precedes(r, counted[r.example]) {
+			counted[r.example] = r
+		}
+	}
+	for i := range c.rows {
+		if r := &c.rows[i]; counted[r.example].stream == r.stream {
+			c.enqueue(evaluationKey{stream: r.stream, day: r.day}, matchedRow{row: int32(i)})
+		}
+	}
+	c.countPending()
+}
+
+// addUndated counts the rows of a pair's newer version. An example is known if that version or the older one had it
+// earlier.
+func (c *evaluationCounter) addUndated(p versionPair, olderRows, newerRows []int32) {
+	c.older.load(c.table, olderRows, anyMeasure)
+	c.newer.load(c.table, newerRows, anyMeasure)
+
+	// The older version's late results on a sealed set of the newer one serve only to compare the two.
+	isSealed := make([]bool, len(c.streams))
+	for i := range c.newer.all {
+		if r := &c.newer.all[i]; r.sequence <= p.newer.sealSequence {
+			isSealed[r.stream] = true
+		}
+	}
+	servesToCompare := func(old *result) bool {
+		if old.sequence <= p.older.sealSequence {
+			return false
+		}
+		counterpart := c.streams[old.stream].stream
+		counterpart.version = p.newer.Name
+		id, exists := c.streamIDs[counterpart]
+		return exists && isSealed[id]
+	}
+
+	for _, i := range newerRows {
+		r := &c.rows[i]
+		own := c.newer.of(r)
+		previous := c.lastPosted(&c.newer, r.example, func(other *result) bool {
+			return other != own && c.comparePosts(&other.row, &own.row) < 0
+		})
+		if previous == nil {
+			previous = c.lastPosted(&c.older, r.example, func(old *result) bool { return !servesToCompare(old) })
+		}
+
+		matched := matchedRow{row: i}
+		if previous != nil {
+			matched.isKnown = !r.isTotal
+			matched.contradicts = previous.contradicts(own)
+			matched.isUncertain = c.setOf(&previous.row) != c.setOf(r) && !own.isSample
+		}
+		key := evaluationKey{stream: r.stream, isLate: r.sequence > p.newer.sealSequence}
+		if key.isLate {
+			key.day = r.postedAt / microsPerDay
+		}
+		c.enqueue(key, matched)
+	}
+	c.countPending()
+}
+
+// lastPosted returns the last of the eligible results on an example, or nil.
+func (c *evaluationCounter) lastPosted(in *results, example int32, isEligible func(*result) bool) (last *result) {
+	for r := range in.on(example) {
+		if isEligible(r) && (last == nil || c.comparePosts(&r.row, &last.row) > 0) {
+			last = r
+		}
+	}
+	return last
+}
+
+func (c *evaluationCounter) enqueue(key evaluationKey, r matchedRow) {
+	id := int32(len(c.all) - 1)
+	if id < 0 || c.all[id].evaluationKey != key {
+		var isNew bool
+		id, isNew = number(c.ids, key)
+		if isNew {
+			c.all = append(c.all, &evaluationCounts{key, make([]*rowSums, len(c.measures)*rowKinds)})
+		}
+	}
+	rows := c.pending.at(id)
+	*rows = append(*rows, r)
+}
+
+func (c *evaluationCounter) countPending() {
+	for id, rows := range c.pending.drain() {
+		for measure := range c.measures {
+			var hasKind [rowKinds]bool
+			for _, r := range rows {
+				hasKind[c.kindOf(r, measure)] = true
+			}
+			for kind, has := range hasKind {
+				if has {
+					c.count(&c.all[id].sums[measure*rowKinds+kind], rows, measure, kind)
+				}
 			}
 		}
 	}
-
-	period := capturedBetween(starts[0], starts[len(starts)-1])
-	outcomes := r.realOutcomes(currentOutcomes, lists.SortedKeys(versions), period)
-	all, err := r.evaluations(ctx, queries.Text("datedOutcomes", outcomes, starts, r.source.Schema, r.Name, period))
-
-	byDay := map[int64][]monitoring.Evaluation{}
-	for _, e := range all {
-		e.IsDated = true
-		byDay[e.Day] = append(byDay[e.Day], e)
-	}
-	return lists.Map(starts, func(start int64) []monitoring.Evaluation { return byDay[start] }), err
 }
 
-// evaluationKey identifies an evaluation in the query evaluations.
-type evaluationKey struct {
-	Version, Task, Source, EvalSet string
-	// Day is that of the capture, or of a late post.
-	Day     int64
-	IsLate  bool
-	Measure int
-	IsTotal bool
+func (c *evaluationCounter) kindOf(r matchedRow, measure int) int {
+	switch {
+	case r.isKnown:
+		return knownRows
+	case measure == 0 || !c.rows[r.row].isTotal:
+		return freshRows
+	case c.rows[r.row].isWholeSet:
+		return wholeSetTotals
+	}
+	return classTotals
 }
 
-// evaluationRow is a row of the query evaluations. It has an evaluation's known examples, or its fresh ones.
-type evaluationRow struct {
-	evaluationKey
-	IsKnown   bool
-	FirstPost int64
-	monitoring.Count
-	monitoring.Match
-	DesignEffect       float64
-	HasFalseDetections bool
-	// Levels counts the outcomes with one value in one of the query's columns.
-	Levels []struct {
-		Position int
-		Value    string
-		monitoring.Count
-	}
-	// Cells counts those with the same values in the factors' columns.
-	Cells []struct {
-		Values []string
-		monitoring.Count
-	}
-}
-
-// evaluations counts the result of the query undatedOutcomes or datedOutcomes.
-func (r *reading) evaluations(ctx context.Context, outcomes string) (all []monitoring.Evaluation, _ error) {
-	columns := columnsOf(r.factors)
-	for _, condition := range r.conditions {
-		columns = append(columns, queries.Text("inSlice", condition))
-	}
-	measures := measuresOf(r.Space)
-	losses := lossesOf(measures)
-
-	query := queries.Text("evaluations", outcomes, losses, len(measures), strings.Join(columns, ", "), len(r.factors),
-		maxLevels, maxCells, aggregate.WholeSet, aggregate.ClassPrefix)
-	rows, err := verdicts.Rows[evaluationRow](ctx, r.source, query)
-
-	positions := map[evaluationKey]int{}
-	for _, row := range rows {
-		if _, exists := positions[row.evaluationKey]; !exists {
-			positions[row.evaluationKey] = len(all)
-			all = append(all, row.evaluation(measures))
-		}
-
-		e := &all[positions[row.evaluationKey]]
-		if row.IsKnown {
-			e.Known = r.results(&row)
-			e.Match = row.Match
-		} else {
-			e.Fresh = r.results(&row)
-		}
-	}
-	return all, err
-}
-
-// evaluation returns the row's evaluation, without results.
-func (row *evaluationRow) evaluation(measures []monitoring.Measure) monitoring.Evaluation {
-	measure := measures[row.Measure]
-	measure.IsTotal = row.IsTotal
-	return monitoring.Evaluation{
-		Stream:   monitoring.Stream{Task: row.Task, Source: row.Source, Measure: measure},
-		Version:  monitoring.Version{Name: row.Version},
-		EvalSet:  row.EvalSet,
-		Day:      row.Day,
-		IsLate:   row.IsLate,
-		PostedAt: row.FirstPost,
-	}
-}
-
-func (r *reading) results(row *evaluationRow) monitoring.Results {
-	out := monitoring.Results{Count: row.Count, DesignEffect: row.DesignEffect}
-	out.HasFalseDetections = row.HasFalseDetections
-	out.Selected = make([]monitoring.Count, len(r.conditions))
-
-	positions := map[monitoring.Level]int32{}
-	for _, l := range row.Levels {
-		if l.Position >= len(r.factors) {
-			out.Selected[l.Position-len(r.factors)] = l.Count
+// count adds the rows of one kind to their sums, which it creates if any row has a value.
+func (c *evaluationCounter) count(sums **rowSums, rows []matchedRow, measure, kind int) {
+	s := *sums
+	for _, matched := range rows {
+		loss, hasLoss := c.loss(matched.row, measure)
+		if !hasLoss || c.kindOf(matched, measure) != kind {
 			continue
 		}
 
-		level := r.factors[l.Position].level(l.Value)
-		if i, isRenamed := positions[level]; isRenamed {
-			out.Levels[i].Count = out.Levels[i].Plus(l.Count)
-		} else if level.Name != "" {
-			positions[level] = int32(len(out.Levels))
-			out.Levels = append(out.Levels, monitoring.LevelCount{Level: level, Count: l.Count})
+		r := &c.rows[matched.row]
+		if s == nil {
+			s = &rowSums{firstPost: r.postedAt}
 		}
+		count := monitoring.Count{Rows: 1, Loss: loss, Squares: loss * loss}
+		s.Count = s.Plus(count)
+		s.firstPost = min(s.firstPost, r.postedAt)
+		s.contradictions += float64(byteOf(matched.contradicts))
+		s.isUncertain = s.isUncertain || matched.isUncertain
+		s.hasFalseDetections = s.hasFalseDetections || r.isFalseDetection
+
+		cell := c.scenarios.cellCounts.at(r.scenario)
+		*cell = cell.Plus(count)
+		group := c.groupSums.at(r.group)
+		group.x++
+		group.y += loss
 	}
 
-	out.Cells = make([]monitoring.Cell, len(row.Cells))
-	for i, c := range row.Cells {
-		out.Cells[i].Count = c.Count
-		for f, value := range c.Values {
-			if position, exists := positions[r.factors[f].level(value)]; exists {
-				out.Cells[i].Levels = append(out.Cells[i].Levels, position)
+	if s != nil {
+		s.cells = c.scenarios.drainCells(s.cells)
+		s.shards++
+		c.drainGroups(&s.named, s.addGroup)
+		*sums = s
+	}
+}
+
+// finish yields the evaluations in the order of their posts, and the late ones last. Of their versions, it sets only
+// the names.
+func (c *evaluationCounter) finish() iter.Seq[monitoring.Evaluation] {
+	type found struct {
+		*evaluationCounts
+		measure   int
+		isTotal   bool
+		firstPost int64
+	}
+	var all []found
+	for _, e := range c.all {
+		for measure := range c.measures {
+			sums := e.sums[measure*rowKinds:]
+			if first := cmp.Or(sums[freshRows], sums[knownRows]); first != nil {
+				all = append(all, found{e, measure, false, min(first.firstPost, cmp.Or(sums[knownRows], first).firstPost)})
+			}
+			if total := cmp.Or(sums[wholeSetTotals], sums[classTotals]); total != nil {
+				all = append(all, found{e, measure, true, total.firstPost})
 			}
 		}
 	}
-	return out
+	slices.SortStableFunc(all, func(a, b found) int {
+		order := cmp.Or(cmp.Compare(byteOf(a.isLate), byteOf(b.isLate)), cmp.Compare(a.firstPost, b.firstPost))
+		if order != 0 {
+			return order
+		}
+		return cmp.Compare(c.streams[a.stream].evalSet, c.streams[b.stream].evalSet)
+	})
+
+	return func(yield func(monitoring.Evaluation) bool) {
+		for _, f := range all {
+			s := &c.streams[f.stream]
+			e := monitoring.Evaluation{EvalSet: s.evalSet, Day: f.day, IsLate: f.isLate, PostedAt: f.firstPost}
+			e.Stream = monitoring.Stream{Task: s.task, Source: s.source, Measure: c.measures[f.measure]}
+			e.Version.Name = s.version
+			e.IsTotal = f.isTotal
+			c.fill(&e, f.sums[f.measure*rowKinds:])
+			if !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// fill sets an evaluation's results from the sums of its measure.
+func (c *evaluationCounter) fill(e *monitoring.Evaluation, sums []*rowSums) {
+	if e.IsTotal {
+		// The total of a whole set replaces the mean of its classes' totals, which remain as its levels.
+		total := cmp.Or(sums[wholeSetTotals], sums[classTotals])
+		if classes := sums[classTotals]; classes != nil && classes != total {
+			total.cells = append(total.cells, classes.cells...)
+			total.shards++
+		}
+		e.Fresh = c.resultsOf(total, false /* keepsCells */)
+		return
+	}
+
+	if fresh := sums[freshRows]; fresh != nil {
+		e.Fresh = c.resultsOf(fresh, true /* keepsCells */)
+	}
+	if known := sums[knownRows]; known != nil {
+		e.Known = c.resultsOf(known, true /* keepsCells */)
+		e.Match = monitoring.Match{Differing: known.contradictions / known.Rows, IsUncertain: known.isUncertain}
+	}
+}
+
+func (c *evaluationCounter) resultsOf(s *rowSums, keepsCells bool) monitoring.Results {
+	for _, g := range s.named.sums {
+		s.addGroup(g)
+	}
+	if s.shards > 1 {
+		for _, part := range s.cells {
+			sum := c.scenarios.cellCounts.at(part.scenario)
+			*sum = sum.Plus(part.Count)
+		}
+		s.cells = c.scenarios.drainCells(s.cells[:0])
+	}
+
+	r := monitoring.Results{Count: s.Count, DesignEffect: s.designEffect(), HasFalseDetections: s.hasFalseDetections}
+	c.scenarios.describe(&r, s.cells, keepsCells)
+	return r
 }

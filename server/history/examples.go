@@ -43,7 +43,7 @@ func (h *History) FailingExamples(e *monitoring.Examples) string {
 		conditions = append(conditions, api.SQLName(e.Metric)+" IS NOT NULL")
 		order = lossOf(e.Measure) + " DESC"
 	}
-	return queries.Text("failingExamples", h.schema, h.Name, columns, strings.Join(conditions, "\n\tAND "), order)
+	return queries.Text("failingExamples", h.schema, h.line.Name, columns, strings.Join(conditions, "\n\tAND "), order)
 }
 
 // inSlice returns the SQL conditions of the examples' slice.

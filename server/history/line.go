@@ -41,8 +41,6 @@ type Version struct {
 	lateSequence uint64
 }
 
-func (v Version) size() int64 { return v.rows }
-
 // Lines returns every model line in each of its spaces.
 func Lines(s *state.State) (all []*Line) {
 	campaigns := s.Campaigns()

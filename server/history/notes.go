@@ -18,7 +18,7 @@ func (l *Line) UnsealedNote() string { return l.unsealedNote(l.Unsealed) }
 
 // UnsealedNote is like [Line.UnsealedNote], without the versions that are watched by their dated results.
 func (h *History) UnsealedNote() string {
-	return h.line.unsealedNote(lists.Filter(h.line.Unsealed, func(version string) bool { return !h.isDated[version] }))
+	return h.line.unsealedNote(lists.Filter(h.line.Unsealed, func(version string) bool { return h.dated[version] == nil }))
 }
 
 func (l *Line) unsealedNote(versions []string) string {

@@ -20,6 +20,9 @@ import (
 // defaultNights is the number of the latest nights that a history shows, unless the visitor chooses another.
 const defaultNights = 365
 
+// maxSourceOptions is the number of cameras or sites that the form offers. The URL can name any.
+const maxSourceOptions = 5000
+
 // conjunction separates the predicates in the name of a slice.
 const conjunction = " ∧ "
 
@@ -204,7 +207,7 @@ func (v *historyView) choices(ctx context.Context, h *api.ModelHistory, nights i
 		tasks = lists.AppendUnique(tasks, s.Task)
 		if s.Task == h.Task {
 			sets = lists.AppendUnique(sets, s.EvalSet)
-			sources = lists.AppendUnique(sources, s.CapturedBy)
+			sources = append(sources, s.CapturedBy)
 		}
 	}
 
@@ -220,8 +223,8 @@ func (v *historyView) choices(ctx context.Context, h *api.ModelHistory, nights i
 	if len(sets) > 1 {
 		choices = append(choices, newChoice("set", "On", v.options.EvalSet, sets, unnamed))
 	}
+	sources = lists.SortedKeys(lists.Set(append(lists.Head(sources, maxSourceOptions), h.CapturedBy)))
 	if len(sources) > 1 {
-		slices.Sort(sources)
 		choices = append(choices, newChoice("source", "From", v.options.CapturedBy, nonEmpty(sources...), unnamed))
 	}
 	if len(h.Metrics) > 0 {

@@ -92,6 +92,9 @@ func (w *watcher) subjects(s *state.State, now time.Time) (subjects []alerts.Sub
 		numbers := lists.SumOf(d.versions, func(v version) int { return v.Version })
 		subjects = append(subjects, alerts.Subject{
 			Name:     d.space.Name + "/" + name,
+			Title:    "the photographs of dataset " + name,
+			Space:    d.space.Name,
+			Dataset:  name,
 			Revision: fmt.Sprint(latest.At, numbers, erased, d.followers),
 			Find:     func(ctx context.Context) ([]state.Alert, error) { return w.find(ctx, d) },
 		})

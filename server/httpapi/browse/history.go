@@ -88,25 +88,20 @@ func (c *routes) readHistory(ctx context.Context, l *history.Line, o *api.Histor
 	}
 	out.Changes = append([]api.HistoryChange{}, changes...)
 
-	var h *history.History
-	if slice.name == "" {
-		h, err = c.History.History(ctx, l)
-	} else {
-		h, err = c.History.HistoryIn(ctx, l, slice.outcomes)
-	}
+	h, err := c.History.History(ctx, l)
 	if err != nil {
 		return out, err
 	}
-
 	out.Notes = []string{}
 	if note := h.UnsealedNote(); note != "" {
 		out.Notes = append(out.Notes, note)
 	}
-	chosen, err := chooseSeries(h, o, &out)
+
+	m, chosen, err := readSeries(ctx, h, o, slice.Selection, &out)
 	if err != nil {
 		return out, err
 	}
-	out.Notes = append(out.Notes, h.Notes(chosen)...)
+	out.Notes = append(out.Notes, m.Notes(chosen)...)
 	if chosen == nil {
 		return out, nil
 	}
@@ -120,58 +115,99 @@ func (c *routes) readHistory(ctx context.Context, l *history.Line, o *api.Histor
 	return out, err
 }
 
-// chooseSeries returns the requested series, and names it and the others in out. It returns nil if the accuracy is
-// requested, and the line has none.
-func chooseSeries(h *history.History, o *api.HistoryOptions, out *api.ModelHistory) (*monitoring.Series, error) {
-	nameOf := func(s *monitoring.Series) api.HistorySeries {
-		return api.HistorySeries{Space: h.Space, Task: s.Task, EvalSet: s.Name, CapturedBy: s.Source}
+// maxNamedSeries is the number of series that an error lists.
+const maxNamedSeries = 10
+
+// readSeries returns the requested series with the model of its source, and names it and the others in out. The series
+// is nil if the accuracy is requested, and the line has none.
+func readSeries(
+	ctx context.Context, h *history.History, o *api.HistoryOptions, selection history.Selection, out *api.ModelHistory,
+) (*monitoring.Model, *monitoring.Series, error) {
+	// Only one source is read. The outlines of the others come from the index.
+	var outlines []monitoring.Outline
+	source := ""
+	if sources := h.Sources(); len(sources) == 1 {
+		source = sources[0].Name
+	} else if len(h.Outlines()) > 0 {
+		outlines = h.Outlines()
+		source = outlines[max(0, chooseSeries(outlines, o))].Source
+	}
+	m, err := h.Select(ctx, source, selection)
+	if err != nil {
+		return nil, nil, err
 	}
 
-	var chosen *monitoring.Series
-	var titles []string
-	for i := range h.Series {
-		s := &h.Series[i]
+	own := monitoring.Outlines(m.Series)
+	if outlines == nil {
+		outlines = own
+	}
+	listed := listSeries(outlines, o.Metric, out)
+	switch i := chooseSeries(own, o); {
+	case i >= 0:
+		out.HistorySeries = seriesName(out.Space, &own[i])
+		out.Metric = o.Metric
+		return m, &m.Series[i], nil
+	case len(listed) > 0:
+		titles := humanize.Abbreviate(lists.Map(listed, (*monitoring.Outline).Title), maxNamedSeries)
+		return nil, nil, loop.NotFound("eval_set", "model line %q has results only on %s", m.Name, humanize.List(titles))
+	case o.Metric != "":
+		return nil, nil, loop.NotFound("metric", "model line %q has no results in the metric %q%s",
+			m.Name, o.Metric, humanize.Optional("; it has %s", humanize.List(out.Metrics)))
+	}
+	return m, nil, nil
+}
+
+func seriesName(space string, s *monitoring.Outline) api.HistorySeries {
+	return api.HistorySeries{Space: space, Task: s.Task, EvalSet: s.Name, CapturedBy: s.Source}
+}
+
+// listSeries names the metrics, and the distinct series of one metric, in out. It returns those series.
+func listSeries(all []monitoring.Outline, metric string, out *api.ModelHistory) (listed []*monitoring.Outline) {
+	isListed := map[api.HistorySeries]bool{}
+	for i := range all {
+		s := &all[i]
 		if s.Metric != "" {
 			out.Metrics = lists.AppendUnique(out.Metrics, s.Metric)
 		}
-		if s.Metric != o.Metric {
-			continue
+		if name := seriesName(out.Space, s); s.Metric == metric && !isListed[name] {
+			isListed[name] = true
+			out.Series = append(out.Series, name)
+			listed = append(listed, s)
 		}
-		out.Series = lists.AppendUnique(out.Series, nameOf(s))
-		titles = lists.AppendUnique(titles, s.Title())
+	}
+	return listed
+}
 
+// chooseSeries returns the position of the requested series, or -1.
+func chooseSeries(all []monitoring.Outline, o *api.HistoryOptions) int {
+	chosen := -1
+	for i := range all {
+		s := &all[i]
 		hasTask := o.Task == "" || s.Task == o.Task
-		hasSet := o.EvalSet == "" || s.Has(o.EvalSet)
 		hasSource := o.CapturedBy == "" || s.Source == o.CapturedBy
-		if hasTask && hasSet && hasSource && (chosen == nil || isCloserMatch(s, chosen, o)) {
-			chosen = s
+		isMatch := s.Metric == o.Metric && hasTask && hasSource && (o.EvalSet == "" || s.Has(o.EvalSet))
+		if isMatch && (chosen < 0 || isCloserMatch(s, &all[chosen], o)) {
+			chosen = i
 		}
 	}
-
-	switch {
-	case chosen != nil:
-		out.HistorySeries = nameOf(chosen)
-		out.Metric = o.Metric
-	case len(titles) > 0:
-		return nil, loop.NotFound("eval_set", "model line %q has results only on %s", h.Name, humanize.List(titles))
-	case o.Metric != "":
-		return nil, loop.NotFound("metric", "model line %q has no results in the metric %q%s",
-			h.Name, o.Metric, humanize.Optional("; it has %s", humanize.List(out.Metrics)))
-	}
-	return chosen, nil
+	return chosen
 }
 
 // isCloserMatch reports whether a request names a series more exactly than one that ranks higher. Otherwise, no request
 // could select an undated series beside a dated one on the same set, or a series without a source beside others.
-func isCloserMatch(s, chosen *monitoring.Series, o *api.HistoryOptions) bool {
+func isCloserMatch(s, chosen *monitoring.Outline, o *api.HistoryOptions) bool {
 	if s.Name != chosen.Name {
 		return s.Name == o.EvalSet
 	}
 	return s.Source == "" && chosen.Source != ""
 }
 
-// historySlice is a slice with its SQL conditions. Samples have none for a class that is not a factor.
-type historySlice struct{ name, outcomes, samples string }
+// historySlice is the selection of a request.
+type historySlice struct {
+	history.Selection
+	// samples is the SQL condition on samples. There is none for a class that is not a factor.
+	name, samples string
+}
 
 func historySliceOf(space *loop.Space, where []string) (out historySlice, _ error) {
 	var ofFactors, classes []string
@@ -188,16 +224,15 @@ func historySliceOf(space *loop.Space, where []string) (out historySlice, _ erro
 		return out, err
 	}
 
-	out.outcomes = api.InSlice(space, slice)
+	out.Selection = history.Selection{Slice: slice, Classes: classes}
 	var names []string
 	if len(slice) > 0 {
 		names = append(names, space.Describe(slice))
 	}
 	if len(classes) == 0 {
-		out.samples = out.outcomes
+		out.samples = api.InSlice(space, slice)
 	}
 	for _, class := range classes {
-		out.outcomes += " AND " + history.LabelColumn + " = " + api.SQLText(class)
 		names = append(names, history.LabelColumn+"="+class)
 	}
 	out.name = strings.Join(names, " ∧ ")

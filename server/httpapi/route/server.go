@@ -45,7 +45,7 @@ type Options struct {
 	Webhooks *webhook.Announcer
 	// Judge computes the verdicts of experiments. The default stores none.
 	Judge *experiments.Judge
-	// History reads the real results of model lines. The default uses TrustedQueries.
+	// History reads the real results of model lines.
 	History *history.Reader
 	// Descriptions may be nil.
 	Descriptions Descriptions
@@ -73,9 +73,6 @@ func NewServer(o Options) *Server {
 		o.Problems = func() map[string]string { return nil }
 	}
 	o.TrustedQueries = cmp.Or(o.TrustedQueries, o.Queries)
-	if o.History == nil && o.TrustedQueries != nil {
-		o.History = history.NewReader(o.TrustedQueries.Query)
-	}
 	if o.Judge == nil {
 		o.Judge = experiments.NewJudge(o.Coordinator.Node(), o.Queries, o.Logger)
 	}

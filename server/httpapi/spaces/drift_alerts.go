@@ -127,7 +127,13 @@ func (w *driftWatcher) subjects(s *state.State, now time.Time) (subjects []alert
 			revision += fmt.Sprint(watched.outcomes)
 		}
 		find := func(ctx context.Context) ([]state.Alert, error) { return w.find(ctx, d, watched, ofObservations) }
-		subjects = append(subjects, alerts.Subject{Name: name, Revision: revision, Find: find})
+		subjects = append(subjects, alerts.Subject{
+			Name:     name,
+			Title:    "the drift of space " + name,
+			Space:    name,
+			Revision: revision,
+			Find:     find,
+		})
 	}
 	return subjects
 }
