@@ -12,6 +12,7 @@ import (
 	"hone/analytics"
 	"hone/coordinator"
 	"hone/ingest"
+	"hone/media/mediareader"
 	"hone/server/httpapi"
 )
 
@@ -62,6 +63,9 @@ func (b budget) historyMemory() int { return int(b.shared / 16) }
 
 // gateMemory returns the limit for the samples and decoded images at the gates.
 func (b budget) gateMemory() int64 { return b.shared / 2 }
+
+// limitMediaReaders sets the limits of the Python processes that read clips and volumes.
+func (b budget) limitMediaReaders() { mediareader.LimitMemory(b.shared/3, b.total/3) }
 
 // limitHeap sets Go's soft memory limit, to leave memory for the other consumers, unless GOMEMLIMIT is set.
 func (b budget) limitHeap() {

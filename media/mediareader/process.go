@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -20,7 +19,6 @@ import (
 	root "hone"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/wait"
 	"hone/loop"
 	"hone/media/mediafile"
 )
@@ -45,6 +43,7 @@ type request struct {
 	Preview bool           `json:"preview"`
 	Frame   int            `json:"frame"`
 	Play    bool           `json:"play"`
+	Memory  int64          `json:"memory,omitempty"`
 }
 
 type response struct {
@@ -52,6 +51,8 @@ type response struct {
 	// Missing names a package, and Unsupported says what the libraries lack.
 	Missing, Unsupported string
 	Size                 int
+	// Exhausted accompanies a Problem that more memory may solve.
+	Exhausted bool
 }
 
 type process struct {
@@ -62,48 +63,93 @@ type process struct {
 }
 
 var (
-	slots = make(chan struct{}, runtime.GOMAXPROCS(0))
 	// idleMu guards idle. The last process is used first, so that the others can time out.
 	idleMu sync.Mutex
 	idle   []*process
 )
 
-// call sends a file to a process. If that ends, the file gets a second one: the cause may have been another.
+// call sends a file to a process with its share of the memory. If that is too little, or the process ends, the file
+// gets a second one, which runs alone.
 func call(ctx context.Context, m loop.Member, r request) (*Reading, error) {
-	if !wait.Send(ctx, slots, struct{}{}) {
-		return nil, ctx.Err()
-	}
-	defer func() { <-slots }()
-
 	r.Kind = cmp.Or(mediafile.KindOf(m), mediafile.Array)
 	r.Size = len(m.Bytes)
-	for range 2 {
-		p, err := acquire(ctx)
-		if err != nil {
-			return nil, fmt.Errorf("reading %s needs %w", m.Ext, err)
-		}
-
-		answer, err := p.exchange(ctx, r, m.Bytes)
-		if err == nil && answer.Missing == "" {
-			p.release()
-		} else {
-			p.stop() // the next process sees what has been installed meanwhile
-		}
-
-		switch {
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case err != nil:
-			continue
-		case answer.Missing != "":
-			return nil, fmt.Errorf("reading %s needs a Python package: %s -m pip install %s",
-				m.Ext, humanize.ShellQuote(p.cmd.Path), humanize.ShellQuote(answer.Missing))
-		case answer.Unsupported != "":
-			return nil, fmt.Errorf("%s %w: %s", m.Ext, ErrUnsupported, answer.Unsupported)
-		}
-		return &answer.Reading, nil
+	b := currentBudget.Load()
+	tooLarge := &Reading{Problem: fmt.Sprintf(
+		"needs more than %d MiB to be decoded; a server with a greater --memory allows up to %d GiB",
+		b.single>>20, maxMemory>>30)}
+	if int64(r.Size) >= b.single {
+		return tooLarge, nil
 	}
-	return &Reading{Problem: fmt.Sprintf("crashes its decoder, or takes more than %v", fileTimeout)}, nil
+
+	isLarge := int64(r.Size) > b.share/4
+	answer, err := b.attempt(ctx, m, r, isLarge)
+	if err == nil && (answer == nil || (answer.Exhausted && !isLarge)) {
+		answer, err = b.attempt(ctx, m, r, true /* alone */)
+	}
+
+	switch {
+	case err != nil:
+		return nil, err
+	case answer == nil:
+		return &Reading{Problem: fmt.Sprintf("crashes its decoder, or takes more than %v", fileTimeout)}, nil
+	case answer.Exhausted:
+		return tooLarge, nil
+	case answer.Unsupported != "":
+		return nil, fmt.Errorf("%s %w: %s", m.Ext, ErrUnsupported, answer.Unsupported)
+	}
+	return &answer.Reading, nil
+}
+
+// attempt sends a file to one process. The response is nil if the process has ended.
+func (b *budget) attempt(ctx context.Context, m loop.Member, r request, alone bool) (*response, error) {
+	slots := int64(1)
+	r.Memory = b.share
+	if alone {
+		slots = b.processes
+		r.Memory = b.single
+	}
+	if err := b.slots.Acquire(ctx, slots); err != nil {
+		return nil, err
+	}
+	defer b.slots.Release(slots)
+
+	p, err := acquire(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("reading %s needs %w", m.Ext, err)
+	}
+	if alone {
+		stopIdle() // they keep some of their memory
+	}
+
+	// A process that lacks a package is not kept, so that the next one sees what has been installed meanwhile.
+	answer, err := p.exchange(ctx, r, m.Bytes)
+	if err == nil && answer.Missing == "" && !answer.Exhausted {
+		p.release()
+	} else {
+		p.stop()
+	}
+
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case err != nil:
+		return nil, nil //nolint:nilerr // the caller reports a crash as a problem of the file
+	case answer.Missing != "":
+		return nil, fmt.Errorf("reading %s needs a Python package: %s -m pip install %s",
+			m.Ext, humanize.ShellQuote(p.cmd.Path), humanize.ShellQuote(answer.Missing))
+	}
+	return answer, nil
+}
+
+// stopIdle stops the processes that wait for a file.
+func stopIdle() {
+	idleMu.Lock()
+	defer idleMu.Unlock()
+	for _, p := range idle {
+		p.idleTimer.Stop()
+		p.stop()
+	}
+	idle = nil
 }
 
 // acquire returns an idle process, or starts one.

@@ -1,5 +1,6 @@
 """Clips, DICOM files, volumes and arrays, from a generator to the gates and the pages."""
 
+import gzip
 import io
 import json
 import os
@@ -298,3 +299,64 @@ def test_a_file_can_neither_run_code_nor_name_other_files(tmp_path):
     (tmp_path / "other.mp4").write_bytes(media_files.clip(0))
     playlist = f"ffconcat version 1.0\nfile {tmp_path}/other.mp4\n".encode()
     assert check("clip", playlist).startswith("is cut short or damaged")
+
+
+def saved(kind, volume):
+    """Returns the request's kind and the file, for an array of slices."""
+    file = io.BytesIO()
+    if kind == "hdf5":
+        with h5py.File(file, "w") as root:
+            root.create_dataset("density", data=volume, chunks=(1, *volume.shape[1:]), compression="gzip")
+    elif kind == "nifti":
+        return "volume", gzip.compress(nibabel.Nifti1Image(volume.T, np.diag([1, -1, -1, 1.0])).to_bytes(), 1)
+    elif kind == "tiff":
+        first, *pages = map(Image.fromarray, volume)
+        first.save(file, "tiff", save_all=True, append_images=pages, compression="tiff_deflate")
+    else:
+        np.savez_compressed(file, density=np.moveaxis(volume, 0, 2).copy() if kind == "slices last" else volume)
+    return "array", file.getvalue()
+
+
+FORMATS_OF_VOLUMES = ["hdf5", "nifti", "tiff", "npz", "slices last"]
+
+
+@pytest.mark.parametrize("name", FORMATS_OF_VOLUMES)
+def test_the_memory_limit_changes_no_reading(name, monkeypatch):
+    volume = np.random.default_rng(1).random((23, 32, 32), "float32")
+    volume[7] = 0
+    volume[20, 3, 3] = np.inf
+    kind, content = saved(name, volume)
+    at_once = _media.respond(_media.Request(kind, len(content), check=True, preview=True), content)
+    assert [finding.kind for finding in at_once[0].findings] == ["infinite", "blank"]
+
+    monkeypatch.setattr(_media, "PIECE", 1000)
+    request = _media.Request(kind, len(content), check=True, preview=True, memory=200_000)
+    assert _media.respond(request, content) == at_once
+
+
+def read_in_process(kind, content, memory):
+    request = json.dumps({"kind": kind, "size": len(content), "check": True, "preview": True, "memory": memory})
+    command = [sys.executable, "-c", "from hone._media import main; main()"]
+    environment = {**os.environ, "OPENBLAS_NUM_THREADS": "1", "PYTHONPATH": str(Path(_media.__file__).parents[1])}
+    done = subprocess.run(
+        command, input=request.encode() + b"\n" + content, capture_output=True, env=environment, check=True
+    )
+    return json.loads(done.stdout.partition(b"\n")[0])
+
+
+@pytest.mark.large
+@pytest.mark.parametrize("name", FORMATS_OF_VOLUMES)
+def test_a_volume_may_be_larger_than_the_memory(name):
+    volume = np.zeros((300, 512, 512), "float32")
+    volume[-1, 0, 0] = np.nan
+    reading = read_in_process(*saved(name, volume), memory=256 << 20)
+    assert (reading["problem"], reading["frames"], reading["findings"][0]["kind"]) == ("", 300, "nan")
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the limit")
+def test_a_picture_that_is_larger_than_the_memory_is_not_called_damaged():
+    file = io.BytesIO()
+    with h5py.File(file, "w") as root:
+        root.create_dataset("picture", (20_000, 20_000), "float32", chunks=(256, 256))
+    reading = read_in_process("array", file.getvalue(), memory=256 << 20)
+    assert (reading["exhausted"], reading["damaged"]) == (True, False)

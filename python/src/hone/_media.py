@@ -2,6 +2,9 @@
 
 A request and a response are each a line of JSON, followed by as many bytes as its key "size" says. The libraries are
 imported when a file needs them, so a missing one affects no other kind of file.
+
+A small file may hold a huge array, so arrays are never loaded whole. A Stored reads any part of one, and Slices goes
+through its pictures a block at a time.
 """
 
 from __future__ import annotations
@@ -12,14 +15,17 @@ import hashlib
 import io
 import itertools
 import json
+import math
 import os
 import struct
 import sys
 import warnings
+import zipfile
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field
-from typing import TYPE_CHECKING, Any
+from functools import partial
+from typing import IO, TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -29,7 +35,13 @@ if TYPE_CHECKING:
 with contextlib.suppress(ImportError):  # respond reports it
     import numpy as np
 
-MAX_MEMORY = 8 << 30
+# A part of an array: a range on each axis.
+Box = tuple[slice, ...]
+
+# The most bytes of an array that are examined at a time, unless one picture has more.
+MAX_BLOCK = 64 << 20
+# The most bytes that one read takes from a file.
+PIECE = 4 << 20
 MAX_PREVIEW_PIXELS = 1 << 25
 # An array with a shorter side, such as a matrix or a list of poses, is no picture, and may be constant.
 MIN_SIDE = 16
@@ -78,6 +90,7 @@ class Reading:
     problem: str = ""
     unsupported: str = ""
     missing: str = ""
+    exhausted: bool = False
     findings: list[Defect] = field(default_factory=list)
     digest: str = ""
     motion: float | None = None
@@ -94,9 +107,147 @@ class Request:
     preview: bool = False
     frame: int = 0  # of the preview, from 1; 0 for the middle one
     play: bool = False
+    memory: int = 8 << 30  # the limit of this process, in bytes
+
+    @property
+    def block(self) -> int:
+        return min(MAX_BLOCK, self.memory // 16)
 
     def index_among(self, frames: int) -> int:
         return min(self.frame, frames) - 1 if self.frame else frames // 2
+
+
+@dataclass
+class Stored:
+    """An array in a file."""
+
+    shape: tuple[int, ...]
+    dtype: np.dtype[Any]
+    read: Callable[[Box], Array]
+
+    @classmethod
+    def loaded(cls, array: Array) -> Stored:
+        return cls(array.shape, array.dtype, lambda box: np.asarray(array[box]))
+
+    @classmethod
+    def in_pages(cls, count: int, page: Callable[[int], Array]) -> Stored:
+        """An array whose first axis counts pages, each of which is decoded whole."""
+        first = page(0)
+
+        def read(box: Box) -> Array:
+            part = np.empty(sides_of(box), first.dtype)
+            for row, number in enumerate(range(count)[box[0]]):
+                pixels = page(number) if number else first
+                if pixels.shape != first.shape:
+                    raise ValueError("its pages differ in size")
+                part[row] = pixels[box[1:]]
+            return part
+
+        return cls((count, *first.shape), first.dtype, read)
+
+    @classmethod
+    def in_stream(cls, file: IO[bytes], shape: tuple[int, ...], dtype: np.dtype[Any]) -> Stored:
+        """An array that follows in a file, last axis innermost. The file may be compressed, so it is read forwards."""
+        start = file.tell()
+        strides = [math.prod(shape[axis + 1 :]) * dtype.itemsize for axis in range(len(shape))]
+
+        def read_piece(piece: Box) -> Array:
+            offset = start + sum(side.start * stride for side, stride in zip(piece, strides))
+            if file.tell() != offset:
+                file.seek(offset)
+            size = math.prod(sides_of(piece)) * dtype.itemsize
+            content = file.read(size)
+            if len(content) < size:
+                raise EOFError("its array ends early")
+            return np.frombuffer(content, dtype).reshape(sides_of(piece))
+
+        def read(box: Box) -> Array:
+            part = np.empty(sides_of(box), dtype)
+            # Each piece is a run of bytes. It spans the box's range on one axis, and the whole of all later axes.
+            for piece, place in pieces_of(box, shape, PIECE // dtype.itemsize):
+                part[place] = read_piece(piece)[tuple(slice(None) for _ in place) + box[len(place) :]]
+            return part
+
+        return cls(shape, dtype, read)
+
+    @property
+    def size(self) -> int:
+        return math.prod(self.shape) * self.dtype.itemsize
+
+    def transposed(self, axes: Sequence[int]) -> Stored:
+        """Reorders the axes. Those that are left out must have the length 1."""
+        omitted = [axis for axis in range(len(self.shape)) if axis not in axes]
+
+        def read(box: Box) -> Array:
+            ranges = dict(zip(axes, box))
+            part = self.read(tuple(ranges.get(axis, slice(0, 1)) for axis in range(len(self.shape))))
+            return part.transpose([*axes, *omitted]).reshape(sides_of(box))
+
+        return Stored(tuple(self.shape[axis] for axis in axes), self.dtype, read)
+
+    def cached(self, limit: int) -> Stored:
+        """Loads an array of at most limit bytes."""
+        return Stored.loaded(self.read(whole(self.shape))) if self.shape and self.size <= limit else self
+
+    def boxes(self, limit: int, whole_axes: int = 0) -> Iterator[Box]:
+        """Divides the array, in order, into parts of at most limit bytes, without dividing the last whole_axes."""
+        least = math.prod(self.shape[len(self.shape) - whole_axes :])
+        most = max(least, limit // max(1, self.dtype.itemsize))
+        return (piece for piece, _ in pieces_of(whole(self.shape), self.shape, most))
+
+
+def whole(shape: Sequence[int]) -> Box:
+    return tuple(slice(0, length) for length in shape)
+
+
+def sides_of(box: Box) -> tuple[int, ...]:
+    return tuple(side.stop - side.start for side in box)
+
+
+def pieces_of(box: Box, shape: tuple[int, ...], most: int) -> Iterator[tuple[Box, Box]]:
+    """Covers a box with contiguous pieces of its array, each of at most that many elements.
+
+    Each piece comes with its place in the box, on the axes up to the one that is divided.
+    """
+    most = max(1, most)
+    if not shape or 0 in shape:
+        yield box, ()
+        return
+
+    axis = next(axis for axis in range(len(shape)) if math.prod(shape[axis + 1 :]) <= most)
+    step = most // math.prod(shape[axis + 1 :])
+    for outer in np.ndindex(*sides_of(box[:axis])):
+        for start in range(box[axis].start, box[axis].stop, step):
+            stop = min(start + step, box[axis].stop)
+            place = (*(slice(i, i + 1) for i in outer), slice(start - box[axis].start, stop - box[axis].start))
+            piece = tuple(slice(side.start + at.start, side.start + at.stop) for side, at in zip(box, place))
+            yield piece + whole(shape[axis + 1 :]), place
+
+
+@dataclass
+class Slices:
+    """Pictures of one size. The last picture_axes of the array are those of a picture, with any channels last."""
+
+    array: Stored
+    picture_axes: int
+    block: int
+
+    def __len__(self) -> int:
+        return math.prod(self.array.shape[: -self.picture_axes])
+
+    @property
+    def picture(self) -> tuple[int, ...]:
+        return self.array.shape[-self.picture_axes :]
+
+    def __iter__(self) -> Iterator[Array]:
+        """Yields blocks of pictures."""
+        for box in self.array.boxes(self.block, self.picture_axes):
+            yield np.ascontiguousarray(self.array.read(box)).reshape(-1, *self.picture)
+
+    def at(self, index: int) -> Array:
+        position = np.unravel_index(index, self.array.shape[: -self.picture_axes] or (1,))
+        outer = tuple(slice(int(i), int(i) + 1) for i in position)[: len(self.array.shape) - self.picture_axes]
+        return self.array.read(outer + whole(self.picture)).reshape(self.picture)
 
 
 class Reader:
@@ -121,6 +272,7 @@ class Reader:
             if not container.streams.video:
                 raise NoVideoError
             stream = container.streams.video[0]
+            stream.codec_context.thread_count = 1  # each thread's stack would count against the memory limit
             if self.request.play:
                 self.output = playable(container, stream)
             else:
@@ -161,6 +313,7 @@ class Reader:
 
     def read_dicom(self) -> None:
         import pydicom
+        from pydicom.pixels.utils import pixel_array
 
         data = pydicom.dcmread(io.BytesIO(self.content), force=True)
         if not any(name in data for name in ("PixelData", "FloatPixelData", "DoubleFloatPixelData")):
@@ -180,17 +333,22 @@ class Reader:
         if not decoder.is_available or (decoder.available_plugins == ("pillow",) and is_deep and not is_grey_2000):
             raise ModuleNotFoundError(name="pylibjpeg[all]")
 
-        pixels = data.pixel_array
-        slices = pixels if int(data.get("NumberOfFrames") or 1) > 1 else pixels[None]
+        frames = int(data.get("NumberOfFrames") or 1)
+        frame_size = data.Rows * data.Columns * data.SamplesPerPixel * max(1, data.BitsAllocated // 8)
+        if frames > 1 and frames * frame_size > self.request.block:
+            pixels = Stored.in_pages(frames, lambda index: pixel_array(data, index=index))
+        else:
+            pixels = Stored.loaded(data.pixel_array if frames > 1 else data.pixel_array[None])
+        slices = Slices(pixels, len(pixels.shape) - 1, self.request.block)
         self._check_slices("", slices)
         if self.request.preview:
             self._show_dicom(data, slices)
 
-    def _show_dicom(self, data: Any, slices: Array) -> None:
+    def _show_dicom(self, data: Any, slices: Slices) -> None:
         from pydicom.pixels.processing import apply_color_lut
 
         self.reading.frames = len(slices)
-        picture = slices[self.request.index_among(len(slices))]
+        picture = slices.at(self.request.index_among(len(slices)))
         if data.get("Modality") == "CT" and picture.ndim == 2:
             rescale = data
             with contextlib.suppress(AttributeError, IndexError):  # where an enhanced CT has it
@@ -213,78 +371,110 @@ class Reader:
     def read_volume(self) -> None:
         import nibabel
 
-        content = gzip.decompress(self.content) if self.content.startswith(b"\x1f\x8b") else self.content
-        is_version_2 = content[4:7] == b"n+2"
-        image: Any = (nibabel.Nifti2Image if is_version_2 else nibabel.Nifti1Image).from_bytes(content)
-        voxels = np.asanyarray(image.dataobj)
+        file: Any = io.BytesIO(self.content)
+        if self.content.startswith(b"\x1f\x8b"):
+            file = gzip.GzipFile(fileobj=file)
+        is_version_2 = file.read(7)[4:] == b"n+2"
+        file.seek(0)
+        image: Any = (nibabel.Nifti2Image if is_version_2 else nibabel.Nifti1Image).from_stream(file)
+        voxels = voxels_of(image.dataobj, file)
         if int(image.header["intent_code"]) in CIFTI_INTENTS:
-            self._digest.update(content)
+            voxels.read(tuple(slice(length - 1, length) for length in voxels.shape))  # fails if the file is cut short
+            file.seek(0)
+            while content := file.read(PIECE):
+                self._digest.update(content)
             return
-        if voxels.dtype.names:  # a colour volume
-            voxels = voxels[voxels.dtype.names[0]]
-        elif voxels.dtype.kind == "c":
-            voxels = np.abs(voxels)
 
-        # A file has the first axis innermost. Further axes, such as time, make further volumes.
-        voxels = np.atleast_3d(voxels)
-        volumes = voxels.T.reshape(-1, *voxels.shape[2::-1])
-        for number, slices in enumerate(volumes):
-            self._check_slices(f"volume {number + 1}" if len(volumes) > 1 else "", slices)
+        # Axes beyond the third, such as time, make further volumes.
+        voxels = voxels.cached(self.request.block)
+        outer = voxels.shape[:-3]
+        for number, position in enumerate(np.ndindex(*outer) if self.request.check else ()):
+            slices = Slices(volume_at(voxels, position).cached(self.request.block), 2, self.request.block)
+            self._check_slices(f"volume {number + 1}" if math.prod(outer) > 1 else "", slices)
+        while self.request.check and file.read(PIECE):  # gzip has its checksum at the end
+            pass
         if self.request.preview:
-            self._show_volume(volumes[0].T, image.affine)
+            self._show_volume(Slices(volume_at(voxels, (0,) * len(outer)), 2, self.request.block), image.affine)
 
-    def _show_volume(self, voxels: Array, affine: Array) -> None:
+    def _show_volume(self, slices: Slices, affine: Array) -> None:
         """Shows an axial slice as radiologists see it: the front is up, and the patient's right is on the left."""
         from nibabel import orientations
 
+        # The orientation has a row for each of the file's axes: the patient's axis, and -1 if it is reversed.
         functions: Any = orientations
+        shape = slices.array.shape[::-1]
         orientation = functions.io_orientation(affine)
-        if voxels.shape[2] > 1 and np.isfinite(orientation).all():
-            voxels = functions.apply_orientation(voxels, orientation)
-        self.reading.frames = voxels.shape[2]
-        picture = voxels[::-1, ::-1, self.request.index_among(voxels.shape[2])].T
+        if shape[2] == 1 or not np.isfinite(orientation).all():
+            orientation = np.array([[0, 1], [1, 1], [2, 1]])
+        is_reversed = orientation[:, 1] < 0
+        axial = int(np.argmax(orientation[:, 0] == 2))
+        self.reading.frames = shape[axial]
+        index = self.request.index_among(shape[axial])
+        if is_reversed[axial]:
+            index = shape[axial] - 1 - index
 
-        sampled = voxels[::4, ::4, ::4]
-        has_air_and_tissue = -4000 < sampled.min() < -900 and sampled.max() > 0
+        box = list(whole(shape))
+        box[axial] = slice(index, index + 1)
+        plane = functions.apply_orientation(slices.array.read(tuple(box[::-1])).T, orientation)
+        picture = plane[::-1, ::-1, 0].T
+
+        # Sample every fourth voxel along the patient's axes.
+        x, y, z = ((length - 1) % 4 if is_reversed[axis] else 0 for axis, length in enumerate(shape))
+        extremes = []
+        for block in slices:
+            if (sampled := block[z::4, y::4, x::4]).size:
+                extremes += [sampled.min(), sampled.max()]
+            z = (z - len(block)) % 4
+        has_air_and_tissue = -4000 < np.min(extremes) < -900 and np.max(extremes) > 0
         if has_air_and_tissue:
             self._show_ct(picture)
         else:
             self.output = png(in_16_bits(picture))
 
     def read_array(self) -> None:
-        for name, array in arrays_of(self.content):
-            if array.dtype.kind not in "biuf" or array.size == 0:
-                self._digest.update(name.encode() + array.tobytes())
-                continue
-
-            slices = as_slices(array)
+        for name, stored in arrays_of(self.content, self.request.memory):
+            array = stored.cached(self.request.block)
+            slices = as_slices(array, self.request.block)
             if slices is None:
-                self._check_finite(name, array.min(), array.max())
-                self._digest.update(np.ascontiguousarray(array).data)
+                self._check_values(name, array)
                 continue
             self._check_slices(name, slices)
             if self.request.preview and not self.output:
                 self.reading.frames = len(slices)
-                self.output = png(in_16_bits(slices[self.request.index_among(len(slices))]))
+                self.output = png(in_16_bits(slices.at(self.request.index_among(len(slices)))))
 
-    def _check_slices(self, part: str, slices: Array) -> None:
-        """Checks pictures of one size, which may have a last axis of channels."""
+    def _check_values(self, part: str, array: Stored) -> None:
+        """Checks an array that has no pictures."""
         if not self.request.check:
             return
-        slices = np.ascontiguousarray(slices)
-        self._digest.update(f"{slices.shape} {slices.dtype}".encode())
-        self._digest.update(slices.data)
+        if not has_numbers(array):
+            self._digest.update(part.encode())
+        extremes = []
+        for box in array.boxes(self.request.block):
+            values = array.read(box)
+            self._digest.update(values.tobytes())
+            if has_numbers(array):
+                extremes += [values.min(), values.max()]
+        self._check_finite(part, extremes)
 
-        values = slices.reshape(len(slices), -1)
-        if slices.dtype.kind == "f":
-            self._check_finite(part, values.min(), values.max())
-        is_flat = np.array([is_constant(on_grid(picture)) and is_constant(picture) for picture in slices])
-        self._report_blank(part, "slice", missing_slices(slices, is_flat))
+    def _check_slices(self, part: str, slices: Slices) -> None:
+        if not self.request.check:
+            return
+        self._digest.update(f"{(len(slices), *slices.picture)} {slices.array.dtype}".encode())
+        extremes = []
+        is_flat: list[bool] = []
+        for block in slices:
+            self._digest.update(block.data)
+            if block.dtype.kind == "f":
+                extremes += [block.min(), block.max()]
+            is_flat += [is_constant(on_grid(picture)) and is_constant(picture) for picture in block]
+        self._check_finite(part, extremes)
+        self._report_blank(part, "slice", missing_slices(slices, np.array(is_flat)))
 
-    def _check_finite(self, part: str, low: float, high: float) -> None:
-        if np.isnan(low):
+    def _check_finite(self, part: str, extremes: list[Any]) -> None:
+        if np.isnan(extremes).any():
             self.reading.findings.append(Defect("nan", part, "has NaN values"))
-        elif np.isinf(low) or np.isinf(high):
+        elif np.isinf(extremes).any():
             self.reading.findings.append(Defect("infinite", part, "has infinite values"))
 
     def _report_blank(self, part: str, noun: str, is_blank: Array) -> None:
@@ -384,6 +574,7 @@ def playable(container: Any, stream: Any) -> bytes:
     with av.open(converted, "w", format="mp4") as output:
         encoder: Any = output.add_stream("h264", stream.average_rate or 25, options={"preset": "veryfast"})
         encoder.codec_context.pix_fmt = "yuv420p"
+        encoder.codec_context.thread_count = 2
         for number, stored in enumerate(container.decode(stream)):
             frame = stored
             if quarter_turns(stored):
@@ -404,30 +595,74 @@ def number_of(data: Any, keyword: str, default: float) -> float:
     return default if value is None or value == "" else float(np.ravel(value)[0])
 
 
-def arrays_of(content: bytes) -> Iterator[tuple[str, Array]]:
-    """Yields the arrays of a file of NumPy, HDF5 or OpenEXR, or of an image that the server cannot decode itself."""
-    file = io.BytesIO(content)
-    if content.startswith((b"\x93NUMPY", b"PK")):
-        try:
-            loaded = np.load(file, allow_pickle=False)
-            yield from [("", loaded)] if isinstance(loaded, np.ndarray) else loaded.items()
-        except ValueError as error:
-            if "allow_pickle" in str(error):
-                raise UnsupportedError("it has pickled objects, and loading those would run code") from None
-            raise
-    elif content.startswith(b"\x89HDF"):
-        yield from hdf5_arrays(file)
-    elif content.startswith(b"\x76\x2f\x31\x01"):
-        yield "", exr_array(file)
-    elif content.startswith((b"II", b"MM", b"BM", b"RIFF", b"\xff\xd8")):
-        from PIL import Image, ImageSequence
+def voxels_of(proxy: Any, file: IO[bytes]) -> Stored:
+    """Returns the values of a NIfTI file on at least three axes. They are reversed, as a file stores them."""
+    from nibabel.volumeutils import apply_read_scaling
 
-        yield "", np.stack([np.asarray(page) for page in ImageSequence.Iterator(Image.open(file))]).squeeze()
+    def values_of(raw: Array) -> Array:
+        if raw.dtype.names:  # a colour volume
+            return np.asarray(raw[raw.dtype.names[0]])
+        scaled = apply_read_scaling(raw, proxy.slope, proxy.inter)
+        return np.abs(scaled) if scaled.dtype.kind == "c" else np.asarray(scaled)
+
+    shape = (1, *proxy.shape, 1) if len(proxy.shape) == 1 else (*proxy.shape, 1)[: max(3, len(proxy.shape))]
+    file.seek(proxy.offset)
+    raw = Stored.in_stream(file, tuple(int(length) for length in reversed(shape)), proxy.dtype)
+    return Stored(raw.shape, values_of(np.zeros(1, raw.dtype)).dtype, lambda box: values_of(raw.read(box)))
+
+
+def volume_at(voxels: Stored, position: tuple[int, ...]) -> Stored:
+    """Returns the last three axes, at a position on the others."""
+    outer = tuple(slice(i, i + 1) for i in position)
+    return Stored(voxels.shape[-3:], voxels.dtype, lambda box: voxels.read(outer + box).reshape(sides_of(box)))
+
+
+def arrays_of(content: bytes, memory: int) -> Iterator[tuple[str, Stored]]:
+    """Yields the arrays of a file of NumPy, HDF5 or OpenEXR, or of an image that the server cannot decode itself.
+
+    An array can be read until the next is requested.
+    """
+    file = io.BytesIO(content)
+    if content.startswith(b"\x93NUMPY"):
+        yield "", npy_array(file)
+    elif content.startswith(b"PK"):
+        with zipfile.ZipFile(file) as archive:
+            for name in archive.namelist():
+                with archive.open(name) as member:
+                    yield name.removesuffix(".npy"), npy_array(member)
+    elif content.startswith(b"\x89HDF"):
+        yield from hdf5_arrays(file, memory)
+    elif content.startswith(b"\x76\x2f\x31\x01"):
+        yield "", Stored.loaded(exr_array(file))
+    elif content.startswith((b"II", b"MM", b"BM", b"RIFF", b"\xff\xd8")):
+        from PIL import Image
+
+        image = Image.open(file)
+
+        def page(number: int) -> Array:
+            image.seek(number)
+            return np.asarray(image)
+
+        yield "", Stored.in_pages(getattr(image, "n_frames", 1), page)
     else:
         raise BrokenError("is not of the format that its name says")
 
 
-def hdf5_arrays(file: io.BytesIO) -> Iterator[tuple[str, Array]]:
+def npy_array(file: IO[bytes]) -> Stored:
+    headers: Any = np.lib.format
+    major, _ = headers.read_magic(file)
+    read_header = headers.read_array_header_1_0 if major == 1 else headers.read_array_header_2_0
+    shape, is_fortran, dtype = read_header(file)
+    if dtype.hasobject:
+        raise UnsupportedError("it has pickled objects, and loading those would run code")
+    if math.prod(shape) * dtype.itemsize == 0:
+        return Stored.loaded(np.empty(0))
+    if is_fortran:
+        return Stored.in_stream(file, shape[::-1], dtype).transposed(range(len(shape))[::-1])
+    return Stored.in_stream(file, shape, dtype)
+
+
+def hdf5_arrays(file: io.BytesIO, memory: int) -> Iterator[tuple[str, Stored]]:
     import h5py
 
     with h5py.File(file) as root:
@@ -439,7 +674,17 @@ def hdf5_arrays(file: io.BytesIO) -> Iterator[tuple[str, Array]]:
                 continue
             if item.external or item.is_virtual:
                 raise UnsupportedError("its data are in other files")
-            yield name, np.asarray(item[()])
+            # HDF5 decodes a chunk whole, and would report a lack of memory for that as damage.
+            if math.prod(item.chunks or ()) * item.dtype.itemsize > memory // 4:
+                raise MemoryError
+            # The elements of a dataset may be arrays themselves.
+            elements = Stored.loaded(item)
+            rank = len(item.shape)
+            yield name, Stored(item.shape + item.dtype.shape, item.dtype.base, partial(read_within, elements, rank))
+
+
+def read_within(elements: Stored, rank: int, box: Box) -> Array:
+    return elements.read(box[:rank])[(slice(None),) * rank + box[rank:]]
 
 
 def exr_array(file: io.BytesIO) -> Array:
@@ -454,19 +699,27 @@ def exr_array(file: io.BytesIO) -> Array:
     return np.stack(planes, axis=-1)[:, : frame.width]
 
 
-def as_slices(array: Array) -> Array | None:
-    """Arranges an array as pictures along the first axis, with any channels last. It returns None for other data."""
-    array = array.squeeze()
-    if array.ndim >= 3 and array.shape[-1] > MAX_CHANNELS >= array.shape[-3]:  # PyTorch has the channels first
-        array = np.moveaxis(array, -3, -1)
-    has_channels = array.ndim >= 3 and array.shape[-1] <= MAX_CHANNELS
-    if array.ndim == 3 and not has_channels and array.shape[0] == array.shape[1] != array.shape[2]:
-        array = np.moveaxis(array, 2, 0)  # square slices along the last axis
+def has_numbers(array: Stored) -> bool:
+    return array.dtype.kind in "biuf" and array.size > 0
 
-    picture = array.shape[-3:] if has_channels else array.shape[-2:]
-    if array.ndim < 2 or min(picture[:2]) < MIN_SIDE:
+
+def as_slices(array: Stored, block: int) -> Slices | None:
+    """Arranges an array as pictures, with any channels last. It returns None for other data."""
+    axes = [axis for axis, length in enumerate(array.shape) if length != 1]
+    if len(axes) < 2 or not has_numbers(array):
         return None
-    return array.reshape(-1, *picture)
+
+    def length(position: int) -> int:
+        return array.shape[axes[position]]
+
+    if len(axes) >= 3 and length(-1) > MAX_CHANNELS >= length(-3):  # PyTorch has the channels first
+        axes.append(axes.pop(-3))
+    has_channels = len(axes) >= 3 and length(-1) <= MAX_CHANNELS
+    if len(axes) == 3 and not has_channels and length(0) == length(1) != length(2):
+        axes.insert(0, axes.pop())  # square slices along the last axis
+
+    slices = Slices(array.transposed(axes), 3 if has_channels else 2, block)
+    return slices if min(slices.picture[:2]) >= MIN_SIDE else None
 
 
 def on_grid(picture: Array) -> Array:
@@ -477,7 +730,7 @@ def is_constant(picture: Array) -> bool:
     return bool((picture == picture[0, 0]).all())
 
 
-def missing_slices(slices: Array, is_flat: Array) -> Array:
+def missing_slices(slices: Slices, is_flat: Array) -> Array:
     """Returns the flat slices that cut through the content.
 
     Around a head or a lesion, flat slices are valid, and the content tapers off towards them. Padding begins abruptly,
@@ -485,7 +738,7 @@ def missing_slices(slices: Array, is_flat: Array) -> Array:
     """
     if is_flat.all() or not is_flat.any():
         return is_flat
-    filled = np.array([(grid != np.median(grid)).mean() for grid in map(on_grid, slices)])
+    filled = np.array([(grid != np.median(grid)).mean() for block in slices for grid in map(on_grid, block)])
     filled /= max(filled.max(), 0.2)  # a few small objects are never abrupt
 
     is_missing = np.zeros_like(is_flat)
@@ -546,7 +799,7 @@ def respond(request: Request, content: bytes) -> tuple[Reading, bytes]:
     except NoVideoError:
         return Reading(problem="has no video"), b""
     except MemoryError:
-        return Reading(problem=f"needs more than {MAX_MEMORY >> 30} GiB to be decoded"), b""
+        return Reading(problem="needs more memory", exhausted=True), b""
     except Exception as error:  # each library has errors of its own
         # A message of pydicom may quote an element, such as a patient's name.
         cause = type(error).__name__ if request.kind == "dicom" else " ".join(str(error).split())
@@ -557,21 +810,36 @@ def respond(request: Request, content: bytes) -> tuple[Reading, bytes]:
     return reader.reading, reader.output
 
 
+@contextlib.contextmanager
+def memory_limit(size: int) -> Iterator[None]:
+    """Limits the writable memory of this process. A limit on its address space would also count the libraries."""
+    if sys.platform != "linux":
+        yield
+        return
+
+    import resource
+
+    soft, hard = resource.getrlimit(resource.RLIMIT_DATA)
+    resource.setrlimit(resource.RLIMIT_DATA, (size if soft == resource.RLIM_INFINITY else min(size, soft), hard))
+    try:
+        yield
+    finally:
+        resource.setrlimit(resource.RLIMIT_DATA, (soft, hard))
+
+
 def main() -> None:
     responses = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)  # a library may print
     warnings.simplefilter("ignore")
-    if sys.platform == "linux":
-        import resource
-
-        with contextlib.suppress(ValueError):  # the limit is lower already
-            resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY, MAX_MEMORY))
-
     while line := sys.stdin.buffer.readline():
         request = Request(**json.loads(line))
-        reading, output = respond(request, sys.stdin.buffer.read(request.size))
-        responses.write(json.dumps({**asdict(reading), "size": len(output)}).encode() + b"\n" + output)
+        content = sys.stdin.buffer.read(request.size)
+        with memory_limit(request.memory):
+            reading, output = respond(request, content)
+        responses.write(json.dumps({**asdict(reading), "size": len(output)}).encode() + b"\n")
+        responses.write(output)
         responses.flush()
+        del content, output  # an idle process must not keep them
 
 
 if __name__ == "__main__":
