@@ -123,7 +123,7 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 // query runs a parsed statement in a child process, and collects at most limit rows.
 func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int) (result Result, err error) {
 	err = v.runAdmitted(ctx, s, atLeast, v.o.Queries.Time,
-		func(ctx context.Context, _ *ticket, q request, files *queryFiles) error {
+		func(ctx context.Context, _ *ticket, q request, files *queryFiles, _ func()) error {
 			q.Limit = limit
 			result, err = v.idle.query(ctx, q, files)
 			result.Sequence = files.sequence
@@ -135,8 +135,8 @@ func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int
 	return result, nil
 }
 
-// attemptFunc runs a query's child process once, on the given files.
-type attemptFunc func(ctx context.Context, ticket *ticket, q request, files *queryFiles) error
+// attemptFunc runs a query's child process once, on the given files. Calling progressed restarts the timeout.
+type attemptFunc func(ctx context.Context, ticket *ticket, q request, files *queryFiles, progressed func()) error
 
 // runAdmitted runs a query once the limiter admits it. It retries after every preemption, and once if
 // the copy is damaged.
@@ -188,8 +188,11 @@ func (v *View) runOnce(
 		return err
 	}
 
-	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
+	timeoutCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	timer := time.AfterFunc(timeout, cancel)
+	defer timer.Stop()
+	progressed := func() { timer.Reset(timeout) }
 
 	req := files.request
 	req.Text = s.text
@@ -197,11 +200,11 @@ func (v *View) runOnce(
 	req.Live = live
 	req.Comments = s.wantsComments()
 	req.Limits = v.o.Queries
+	if share, isKnown := v.diskShare(); isKnown {
+		req.Limits.Disk = min(req.Limits.Disk, share)
+	}
 
-	// Each slot of the limiter gets an equal share of the disk. It has AtOnce slots, and as many for slow queries.
-	req.Limits.Disk = min(req.Limits.Disk, v.spareDisk()/int64(2*req.Limits.AtOnce))
-
-	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, req, &files) })
+	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, req, &files, progressed) })
 	crash, crashed := errors.AsType[*crashError](err)
 	switch {
 	case ctx.Err() != nil:

@@ -18,7 +18,8 @@ import (
 //   - An added factor states the level that the earlier samples had. Their outcomes get it too.
 //   - A level is added that outcomes have named, and that their column new_values has kept.
 //
-// A rebuilt view may load a merged part after that version, so both steps also follow each insertion.
+// A rebuilt view may load a merged part after that version, so both steps also follow each insertion. The lake's
+// script cannot update parts, so layout.backfilledQuery applies the same expressions on read.
 
 // backfillVersion updates all rows of a space that has a new version.
 func (b *batch) backfillVersion(ctx context.Context, old, next *layout) error {
@@ -51,7 +52,7 @@ func (b *batch) backfillVersion(ctx context.Context, old, next *layout) error {
 
 // backfillRows updates the rows of one kind that were inserted from a reference on.
 func (b *batch) backfillRows(ctx context.Context, l *layout, kind loop.PartKind, first uint64) error {
-	if len(l.versions) == 1 || (kind != loop.SampleParts && !kind.HasResults()) {
+	if !l.needsBackfill(kind) {
 		return nil
 	}
 
@@ -68,6 +69,20 @@ func (b *batch) backfillRows(ctx context.Context, l *layout, kind loop.PartKind,
 	return b.adoptNewValues(ctx, l, kind, first)
 }
 
+// needsBackfill reports whether rows of one kind may lack a level that a later version gives them.
+func (l *layout) needsBackfill(kind loop.PartKind) bool {
+	return len(l.versions) > 1 && (kind == loop.SampleParts || kind.HasResults())
+}
+
+// inEarlierRound returns the condition that a row of samples was generated without a factor, or "" if none can be.
+func (l *layout) inEarlierRound(f *loop.Factor) string {
+	lacking := lists.Filter(lists.SortedKeys(l.versions), func(v int) bool { return l.factorIn(l.versions[v], f) == nil })
+	if len(lacking) == 0 {
+		return ""
+	}
+	return queries.Text("in_earlier_round", l.space, sqlList(lists.Map(lacking, strconv.Itoa)))
+}
+
 // factorIn returns the factor of another version that is stored in the same column as f, or nil.
 func (l *layout) factorIn(s *loop.Space, f *loop.Factor) *loop.Factor {
 	if i := s.Factor(f.Name); i >= 0 {
@@ -80,12 +95,14 @@ func (l *layout) factorIn(s *loop.Space, f *loop.Factor) *loop.Factor {
 // fillEarlier sets a factor in the samples that were generated without it, or in their outcomes. Samples pass their
 // level on to all their outcomes.
 func (b *batch) fillEarlier(ctx context.Context, l *layout, f *loop.Factor, kind loop.PartKind, first uint64) error {
-	lacking := lists.Filter(lists.SortedKeys(l.versions), func(v int) bool { return l.factorIn(l.versions[v], f) == nil })
-	if len(lacking) == 0 {
+	inEarlierRound := l.inEarlierRound(f)
+	if inEarlierRound == "" {
 		return nil
 	}
-	inEarlierRound := queries.Text("in_earlier_round", l.space, sqlList(lists.Map(lacking, strconv.Itoa)))
-	assignments := l.earlierAssignments(f)
+	values := l.earlierValues(f)
+	assignments := sqlList(lists.Tabulate(len(values.into), func(i int) string {
+		return values.into[i] + " = " + values.from[i]
+	}))
 
 	only := ident(l.column(f.Name).levelColumn()) + " IS NULL" // most outcomes have copied their sample's level
 	if kind == loop.SampleParts {
@@ -101,7 +118,8 @@ func (b *batch) fillEarlier(ctx context.Context, l *layout, f *loop.Factor, kind
 	}
 
 	for _, table := range lists.Filter(partKinds, loop.PartKind.HasResults) {
-		statement := queries.Text("fill_earlier_outcomes", l.schema, table, assignments, only, inEarlierRound)
+		ofEarlierSample := queries.Text("of_earlier_sample", l.schema, inEarlierRound)
+		statement := queries.Text("fill_earlier_outcomes", l.schema, table, assignments, only, ofEarlierSample)
 		if err := b.exec(ctx, statement, first); err != nil {
 			return err
 		}
@@ -109,8 +127,8 @@ func (b *batch) fillEarlier(ctx context.Context, l *layout, f *loop.Factor, kind
 	return nil
 }
 
-// earlierAssignments returns the SET clause for a factor's key earlier. Without the key, the factor is unknown.
-func (l *layout) earlierAssignments(f *loop.Factor) string {
+// earlierValues returns a factor's columns with the values of its key earlier. Without the key, the factor is unknown.
+func (l *layout) earlierValues(f *loop.Factor) (m columnMapping) {
 	level := "NULL"
 	value := "NULL"
 	if code, number := space.EarlierLevel(f); code.IsLevel() {
@@ -124,11 +142,11 @@ func (l *layout) earlierAssignments(f *loop.Factor) string {
 	}
 
 	c := l.column(f.Name)
-	assignments := ident(c.levelColumn()) + " = " + level
+	m.add(c.levelColumn(), level)
 	if c.numeric {
-		assignments += ", " + ident(c.valueColumn()) + " = " + value
+		m.add(c.valueColumn(), value)
 	}
-	return assignments
+	return m
 }
 
 // adoptNewValues gives outcomes the levels that their column new_values names, and that the space has got since.

@@ -32,10 +32,12 @@ UPDATE "$schema".samples
 SET {assignments}
 WHERE _reference >= ?::UBIGINT AND {in_earlier_round}
 
--- name: fill_earlier_outcomes(schema, table, assignments, only, in_earlier_round)
+-- name: of_earlier_sample(schema, in_earlier_round)
+-- within: FROM s.outcomes WHERE {}
+"sample" IN (SELECT digest FROM "$schema".samples WHERE {in_earlier_round})
+
+-- name: fill_earlier_outcomes(schema, table, assignments, only, of_earlier_sample)
 -- example: only = true
 UPDATE "$schema"."$table"
 SET {assignments}
-WHERE _reference >= ?::UBIGINT AND {only} AND "sample" IN (
-	SELECT digest FROM "$schema".samples WHERE {in_earlier_round}
-)
+WHERE _reference >= ?::UBIGINT AND {only} AND {of_earlier_sample}

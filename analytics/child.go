@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -262,8 +263,15 @@ func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error
 	size := 0
 
 	// Fetch one extra row to detect truncation.
+	var shown []int // the positions of the columns that are not hidden
 	err := s.rows(ctx, conn, s.withLimit(q.Limit+1), func(columns []Column) error {
-		r.Columns = columns
+		hidden := s.hiddenColumns(lists.Map(columns, func(c Column) string { return c.Name }))
+		for i, c := range columns {
+			if !slices.Contains(hidden, c.Name) {
+				shown = append(shown, i)
+				r.Columns = append(r.Columns, c)
+			}
+		}
 		return nil
 	}, func(row []any) error {
 		if len(r.Rows) == q.Limit {
@@ -271,7 +279,7 @@ func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error
 			return errStopRead
 		}
 
-		text, err := json.Marshal(row)
+		text, err := json.Marshal(lists.Map(shown, func(i int) any { return row[i] }))
 		if err != nil {
 			return err
 		}

@@ -142,6 +142,14 @@ func (q *prepared) execute() error {
 	return nil
 }
 
+// columnNames returns the names of the result's columns.
+func (q *prepared) columnNames() (names []string) {
+	for i := range bindings.PreparedStatementColumnCount(q.statement) {
+		names = append(names, bindings.PreparedStatementColumnName(q.statement, i))
+	}
+	return names
+}
+
 // castExpressions returns REPLACE expressions that convert the result columns whose types the client cannot read. casts
 // maps such a type to an SQL template, in which %s stands for the column. If ENUMs are cast, so are nested ENUMs.
 func (q *prepared) castExpressions(casts map[bindings.Type]string) []string {

@@ -71,6 +71,8 @@
 // The current state of workers ([Machines]) is not stored in any file. A query that names one
 // of its tables receives the rows with its request, and its process creates temporary tables.
 //
+// [LakeScript] writes the lake's tables.sql, which gives plain DuckDB the same tables from the same definitions.
+//
 // A derived label is computed on read, by applying the newest version's rules to the row's
 // known factors. It equals [loop.Space.Derive] of the row's codes, with NULL for unknown.
 //

@@ -409,9 +409,19 @@ func (l *layout) codes(s *loop.Space, factor int) []loop.Code {
 	return codes
 }
 
-// derived is a derived label of the current version, implemented as a virtual generated column. definition is its type
-// and expression. DuckDB computes it on every read, so old rows have it too and follow a changed definition.
-type derived struct{ name, base, definition string }
+// derived is a derived label of the current version, implemented as a virtual generated column. DuckDB computes it on
+// every read, so old rows have it too and follow a changed definition.
+type derived struct{ name, base, sqlType, expression string }
+
+// definition returns the column's definition after its name.
+func (d *derived) definition() string {
+	return fmt.Sprintf("%s GENERATED ALWAYS AS (%s) VIRTUAL", d.sqlType, d.expression)
+}
+
+// derivedLabel returns the derived label that has a column, or nil.
+func (l *layout) derivedLabel(column string) *derived {
+	return lists.Find(l.derived, func(d *derived) bool { return d.base == column })
+}
 
 // addDerivedLabels adds the derived labels of the current version.
 func (l *layout) addDerivedLabels(n usedNames) {
@@ -426,10 +436,10 @@ func (l *layout) addDerivedLabels(n usedNames) {
 
 		base := n.reserve(d.Name, singleColumn)
 		l.derived = append(l.derived, derived{
-			name: d.Name,
-			base: base,
-			definition: fmt.Sprintf("%s GENERATED ALWAYS AS (TRY_CAST(%s AS %s)) VIRTUAL",
-				enum(d.Levels), label, enum(d.Levels)),
+			name:       d.Name,
+			base:       base,
+			sqlType:    enum(d.Levels),
+			expression: fmt.Sprintf("TRY_CAST(%s AS %s)", label, enum(d.Levels)),
 		})
 	}
 }

@@ -313,7 +313,7 @@ func TestDerivedProperty(t *testing.T) {
 					want = current.Derived[d].Levels[code]
 				}
 				if got := cells[len(codes)+d]; got != want {
-					rt.Fatalf("%q: %s is %s, want %s by\n%s", cells, current.Derived[d].Name, got, want, l.derived[d].definition)
+					rt.Fatalf("%q: %s is %s, want %s by\n%s", cells, current.Derived[d].Name, got, want, l.derived[d].expression)
 				}
 			}
 		}

@@ -8,9 +8,8 @@ import (
 	"database/sql"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
+	"strconv"
 
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
@@ -121,8 +120,7 @@ type liveRows map[string]json.RawMessage
 
 // liveRowsFor returns the rows of the live tables that the query may read. The result is empty if it names none.
 func (v *View) liveRowsFor(ctx context.Context, s *statement, scope *Scope) (liveRows, error) {
-	isSeparator := func(r rune) bool { return r != '_' && (r < 'a' || r > 'z') }
-	words := lists.Set(strings.FieldsFunc(strings.ToLower(s.text), isSeparator))
+	words := wordsOf(s.text)
 
 	// A query that inspects the schema may see any table without naming it. s.first is the query's first keyword.
 	all := s.wantsComments() || slices.Contains([]string{"show", "describe", "desc"}, s.first)
@@ -232,7 +230,7 @@ func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Con
 			if _, err := target.ExecContext(ctx, temporary.createSQL()); err != nil {
 				return err
 			}
-			if _, err := target.ExecContext(ctx, temporary.insertSQL(), string(rows)); err != nil {
+			if _, err := target.ExecContext(ctx, temporary.insertSQL("?"), string(rows)); err != nil {
 				return err
 			}
 		case isView && l[view.table.name] != nil:
@@ -252,15 +250,25 @@ func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Con
 	return nil
 }
 
-// insertSQL returns the statement that inserts rows from one JSON parameter, a list of objects. For a live table, a
-// column's part is the name of its field in these objects, and p in its source is the object.
-func (t *sqlTable) insertSQL() string {
+// insertSQL returns the statement that inserts the rows of an expression that is a JSON list of objects.
+func (t *sqlTable) insertSQL(list string) string {
+	return t.insertFrom(queries.Text("json_rows", list, "["+t.jsonFields(strconv.Quote)+"]"))
+}
+
+// insertFrom returns the statement that inserts the objects p of a source. For a live table, a column's partColumn is
+// the name of its field in these objects.
+func (t *sqlTable) insertFrom(source string) string {
 	var m columnMapping
-	var fields []string
 	for _, c := range t.columns {
-		field := cmp.Or(c.partColumn, c.name)
-		m.add(c.name, cmp.Or(c.selectExpr, "p."+ident(field)))
-		fields = append(fields, fmt.Sprintf("%q: %q", field, c.sqlType))
+		m.add(c.name, cmp.Or(c.selectExpr, "p."+ident(cmp.Or(c.partColumn, c.name))))
 	}
-	return m.insertSQL(t.name, queries.Text("json_rows", "[{"+sqlList(fields)+"}]"))
+	return m.insertSQL(t.name, source)
+}
+
+// jsonFields returns the fields of those objects with their types, as an object of JSON or SQL, depending on quote.
+func (t *sqlTable) jsonFields(quote func(string) string) string {
+	fields := lists.Map(t.columns, func(c sqlColumn) string {
+		return quote(cmp.Or(c.partColumn, c.name)) + ": " + quote(c.sqlType)
+	})
+	return "{" + sqlList(fields) + "}"
 }

@@ -3,12 +3,12 @@ SELECT DISTINCT schema
 FROM main.spaces
 ORDER BY schema
 
--- name: json_rows(structure)
+-- name: json_rows(list, structure)
 -- The objects of a JSON list as rows. The sources of the live tables' columns refer to the alias p.
 -- example: structure = '[{"worker": "VARCHAR"}]'
--- example: 1 = '[]'
+-- example: list = '[]'
 -- within: SELECT p.worker FROM {}
-(SELECT unnest(from_json(?, $structure), recursive := true)) p
+(SELECT unnest(from_json({list}, $structure), max_depth := 2)) p
 
 -- name: doubtful(all_samples)
 -- The samples that workers made shortly before they were held.

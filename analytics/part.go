@@ -100,13 +100,18 @@ func readFooter(path string) (columns map[string]string, rows int64, err error) 
 	}
 	defer f.Close()
 
+	return physicalTypes(f), f.NumRows(), nil
+}
+
+// physicalTypes returns the columns of a Parquet file, as in pendingPart.
+func physicalTypes(f *file.Reader) map[string]string {
 	schema := f.MetaData().Schema
-	columns = make(map[string]string, schema.NumColumns())
+	columns := make(map[string]string, schema.NumColumns())
 	for i := range schema.NumColumns() {
 		c := schema.Column(i)
 		columns[strings.ToLower(c.Name())] = c.PhysicalType().String()
 	}
-	return columns, f.NumRows(), nil
+	return columns
 }
 
 // recoverFromDamagedPart turns a panic into an error when it is deferred. The Parquet library panics on an unknown
@@ -124,10 +129,32 @@ type insertGroup struct {
 }
 
 // accepts reports whether a part can be inserted together with the others.
-func (group *insertGroup) accepts(p *pendingPart) bool {
+func (group *insertGroup) accepts(p *pendingPart, maxRows int64) bool {
 	first := &group.parts[0]
 	return !p.hidesVirtualColumns() && first.part.Kind == p.part.Kind && first.part.Space == p.part.Space &&
-		group.rows+p.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, p.columns)
+		group.rows+p.part.Object.Rows <= maxRows && maps.Equal(first.columns, p.columns)
+}
+
+// addToGroup puts a part into the first group that accepts it, or into a new one.
+func addToGroup(groups []*insertGroup, p pendingPart, maxRows int64) []*insertGroup {
+	n := slices.IndexFunc(groups, func(group *insertGroup) bool { return group.accepts(&p, maxRows) })
+	if n < 0 {
+		n = len(groups)
+		groups = append(groups, &insertGroup{})
+	}
+	groups[n].parts = append(groups[n].parts, p)
+	groups[n].rows += p.part.Object.Rows
+	return groups
+}
+
+// voidRows identifies each voided row by one number: its file's index in the upper 32 bits, and its row in the lower.
+func (group *insertGroup) voidRows() (void []uint64) {
+	for i, pending := range group.parts {
+		for _, row := range pending.part.Void {
+			void = append(void, uint64(i)<<32|uint64(row))
+		}
+	}
+	return void
 }
 
 const (
@@ -144,17 +171,10 @@ func (b *batch) insertPending(ctx context.Context) error {
 		return nil
 	}
 
-	// Put each part into the first group that accepts it, or into a new one.
 	var groups []*insertGroup
 	partsTableRows := make([]string, len(b.pending))
 	for i, pending := range b.pending {
-		n := slices.IndexFunc(groups, func(group *insertGroup) bool { return group.accepts(&pending) })
-		if n < 0 {
-			n = len(groups)
-			groups = append(groups, &insertGroup{})
-		}
-		groups[n].parts = append(groups[n].parts, pending)
-		groups[n].rows += pending.part.Object.Rows
+		groups = addToGroup(groups, pending, maxInsertRows)
 		partsTableRows[i] = partsTableValues(pending.change, pending.part, pending.firstSequence)
 	}
 
@@ -209,22 +229,17 @@ func describeParts(parts []pendingPart) string {
 
 // insert inserts the rows of an insertGroup, except for voided rows.
 func (b *batch) insert(ctx context.Context, group *insertGroup) error {
-	statement, err := group.insertSQL(b.spaces[group.parts[0].part.Space])
+	l := b.spaces[group.parts[0].part.Space]
+	m, source, err := group.source(l)
 	if err != nil {
 		return err
 	}
 
-	// Identify each voided row by one number: its file's index in the upper 32 bits, and its row in the lower.
-	var void []uint64
-	for i, pending := range group.parts {
-		for _, row := range pending.part.Void {
-			void = append(void, uint64(i)<<32|uint64(row))
-		}
-	}
-
+	statement := m.insertSQL(l.table(string(group.parts[0].part.Kind)), source)
+	void := group.voidRows()
 	var args []any
 	if len(void) > 0 {
-		statement += " WHERE " + queries.Text("is_not_voided")
+		statement += " WHERE " + queries.Text("is_not_voided", "?")
 		args = append(args, void)
 	}
 
@@ -247,8 +262,9 @@ func (b *batch) insert(ctx context.Context, group *insertGroup) error {
 	return nil
 }
 
-// insertSQL returns the INSERT statement for the group, up to and including its FROM clause.
-func (group *insertGroup) insertSQL(l *layout) (string, error) {
+// source returns the group's rows as a FROM clause, and the mapping of their columns to those of the table. The lake's
+// script reads parts through it too, so it must refer to nothing but the files.
+func (group *insertGroup) source(l *layout) (m columnMapping, from string, _ error) {
 	kind := group.parts[0].part.Kind
 	columnTypes := group.parts[0].columns
 
@@ -276,7 +292,6 @@ func (group *insertGroup) insertSQL(l *layout) (string, error) {
 	}
 
 	// Map the part's columns to the table's: first the factors, then the metrics, then the built-in columns.
-	var m columnMapping
 	for i := range l.columns {
 		m.addFactor(&l.columns[i], columnTypes)
 	}
@@ -306,7 +321,7 @@ func (group *insertGroup) insertSQL(l *layout) (string, error) {
 			if c.optional {
 				continue
 			}
-			return "", fmt.Errorf("column %q is missing: %w", required, errPart)
+			return m, "", fmt.Errorf("column %q is missing: %w", required, errPart)
 		}
 		m.add(l.builtinName(c.name), cmp.Or(c.selectExpr, "p."+ident(c.name)))
 	}
@@ -319,7 +334,7 @@ func (group *insertGroup) insertSQL(l *layout) (string, error) {
 	if group.parts[0].hidesVirtualColumns() {
 		position = "0 AS _file, row_number() OVER () - 1 AS _position"
 	}
-	return m.insertSQL(l.table(string(kind)), queries.Text("part_rows", position, paths)), nil
+	return m, queries.Text("part_rows", position, paths), nil
 }
 
 // addFactor maps a factor's columns in a part to those in the table. A part that was written under another version of

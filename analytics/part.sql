@@ -8,7 +8,8 @@
 -- within: FROM {}
 (SELECT *, {position} FROM read_parquet($paths)) p
 
--- name: is_not_voided
+-- name: is_not_voided(rows)
 -- A voided row is listed as one number: its file's index in the upper 32 bits, and its position in the lower.
+-- example: rows = [1]
 -- within: FROM {part_rows} WHERE {}
-(p._file::UBIGINT << 32) + p._position::UBIGINT NOT IN (SELECT unnest(?::UBIGINT[]))
+(p._file::UBIGINT << 32) + p._position::UBIGINT NOT IN (SELECT unnest({rows}::UBIGINT[]))

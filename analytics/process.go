@@ -43,7 +43,7 @@ func startProcess() (*queryProcess, error) {
 		command: command,
 		stdin:   stdin,
 		stdout:  bufio.NewReaderSize(stdout, pipeBufferSize),
-		stderr:  cappedBuffer{limit: 4 << 10},
+		stderr:  cappedBuffer{limit: 16 << 10},
 	}
 	command.Stderr = &p.stderr
 	return p, command.Start()
@@ -84,9 +84,9 @@ func (p *queryProcess) exchange(ctx context.Context, q request) (response, error
 	return reply, cmp.Or(ctx.Err(), reply.err())
 }
 
-// streamFromProcess runs a query in a process of its own, and copies the rows to w. Cancelling the context kills the
-// process, which has exited when the function returns.
-func streamFromProcess(ctx context.Context, q request, w io.Writer) error {
+// streamFromProcess runs a query in a process of its own, and copies the rows to w. It calls progressed after each
+// transfer. Cancelling the context kills the process, which has exited when the function returns.
+func streamFromProcess(ctx context.Context, q request, w io.Writer, progressed func()) error {
 	p, err := startProcess()
 	if err != nil {
 		return err
@@ -98,11 +98,28 @@ func streamFromProcess(ctx context.Context, q request, w io.Writer) error {
 
 	// The wrappers hide ReadFrom and WriteTo, which would copy only 32 KiB at a time.
 	defer context.AfterFunc(ctx, p.kill)()
-	_, err = io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{p.stdout}, make([]byte, pipeBufferSize))
+	_, err = io.CopyBuffer(progressWriter{w, progressed}, struct{ io.Reader }{p.stdout}, make([]byte, pipeBufferSize))
 	if err != nil {
 		return err
 	}
-	return p.wait(nil)
+
+	err = p.wait(nil)
+	var failure response
+	if p.command.ProcessState.ExitCode() == streamFailed && json.Unmarshal(p.stderr.kept, &failure) == nil {
+		return cmp.Or(failure.err(), err)
+	}
+	return err
+}
+
+// progressWriter calls a function after each write.
+type progressWriter struct {
+	w          io.Writer
+	progressed func()
+}
+
+func (p progressWriter) Write(content []byte) (int, error) {
+	defer p.progressed()
+	return p.w.Write(content)
 }
 
 // result decodes the rows of a response, whose size the process has limited.

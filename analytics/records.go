@@ -187,31 +187,35 @@ var (
 	spendingView = sqlTable{
 		name:    "spending",
 		view:    true,
-		comment: "The cost of each slice: the campaign's cost, apportioned by the generation time of its samples. It includes rejected attempts.",
+		comment: "The cost of each round and slice: the campaign's cost, apportioned by the generation time of their samples and rejected attempts.",
 		columns: []sqlColumn{
 			campaignViewColumn,
 			viewColumn("owner", "The campaign's owner."),
 			viewColumn("split", splitColumn.comment),
 			viewColumn("slice", "The slice, as text; everything for the base."),
 			viewColumn("samples", "The number of samples."),
-			viewColumn("seconds", "Their generator time."),
+			viewColumn("seconds", "Their generator time, including that of rejected attempts."),
 			moneyColumn,
 			currencyColumn,
+			viewColumn("round", roundColumn.comment),
 		},
 	}
 	gatesView = sqlTable{
 		name:    "gates",
 		view:    true,
-		comment: "The samples that each gate passed and the attempts that it rejected, by campaign and generator.",
+		comment: "The samples that each gate passed and the attempts that it rejected, by campaign, generator and worker.",
 		columns: []sqlColumn{
 			campaignViewColumn,
 			generatorViewColumn,
 			viewColumn("gate", "The gate."),
-			viewColumn("passed", "The number of committed samples, which passed this gate and all others."),
+			viewColumn("passed", "The number of committed samples, which passed this gate and all others. Each gate's row repeats it."),
 			viewColumn("rejected", "The number of attempts that the gate rejected."),
 			viewColumn("seconds", "The generator time of the rejected attempts; NULL if unknown."),
 			moneyColumn,
 			currencyColumn,
+			viewColumn("worker", "The worker that made the attempts."),
+			viewColumn("attempts",
+				"The number of attempts that passed, or that any gate rejected. Each gate's row repeats it, so a pass rate is sum(passed) / sum(attempts)."),
 		},
 	}
 )
@@ -240,7 +244,7 @@ func liveViews(schemas []string) map[*sqlTable]liveView {
 		&cardsView:    {&gpusTable, "FROM temp.main.gpus"},
 		&contentsView: {&contentRangesTable, queries.Text("contents")},
 		&doubtfulView: {&holdsTable, queries.Text("doubtful", samples)},
-		&spendingView: {&campaignsTable, queries.Text("spending", samples)},
+		&spendingView: {&campaignsTable, queries.Text("spending", samples, verdicts)},
 		&gatesView:    {&campaignsTable, queries.Text("gates", samples, verdicts)},
 		&changesView:  {&decidedChangesTable, queries.Text("changes", samples)},
 

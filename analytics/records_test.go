@@ -30,7 +30,7 @@ func TestRecordsInSQL(t *testing.T) {
 	}
 
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, rows...))
-	w.addPart(loop.VerdictParts, s.Name, w.verdicts(s, loop.VerdictRow{Campaign: "parts-first", Name: loop.Name{Round: 2, Component: 1, Index: 9}, Generator: rows[0].Generator, Gate: "blank", Reason: "it is blank", Scenario: rows[0].Scenario, Millis: 5000}))
+	w.addPart(loop.VerdictParts, s.Name, w.verdicts(s, loop.VerdictRow{Campaign: "parts-first", Name: loop.Name{Round: 2, Component: 1, Index: 9}, Worker: rows[0].Worker, Generator: rows[0].Generator, Gate: "blank", Reason: "it is blank", Scenario: rows[0].Scenario, Millis: 5000}))
 	r := &records{
 		Campaigns: []loop.CampaignRecord{{Campaign: "parts-first", State: "running", Owner: "ann", Gates: []string{"blank", "sharp"}, Budget: new(50.0), Spent: new(12.0), Currency: "EUR", Seconds: 60}},
 		Datasets:  []loop.DatasetRecord{{Dataset: "parts-first", Version: 2, Campaign: "parts-first", Split: "train", Samples: 4}},
@@ -47,7 +47,7 @@ func TestRecordsInSQL(t *testing.T) {
 	v := w.run(t.TempDir(), func(o *Options) { o.Records = r }).latest(w)
 	for query, want := range map[string][]string{
 		"SELECT campaign, state, owner, budget, spent, currency, gates FROM campaigns":               {"parts-first|running|ann|50|12|EUR|[blank sharp]"},
-		"SELECT slice, samples, round(seconds), round(money), currency FROM spending ORDER BY slice": {"everything|1|30|6|EUR", "light=low ∧ background=metal|4|30|6|EUR"},
+		"SELECT slice, samples, round(seconds), round(money), currency FROM spending ORDER BY slice": {"everything|1|16|3|EUR", "light=low ∧ background=metal|4|44|9|EUR"},
 		"SELECT owner, round(sum(money)) FROM spending GROUP BY owner":                               {"ann|12"},
 		"SELECT gate, passed, rejected, seconds, money, currency FROM gates ORDER BY gate":           {"blank|5|1|5|1|EUR", "sharp|5|0|<nil>|<nil>|EUR"},
 		"SELECT d.dataset, k.slice, c.samples FROM datasets d JOIN contents c USING (dataset, version) JOIN components k ON (k.campaign, k.round, k.split, k.component) = (c.campaign, c.round, c.split, c.component)": {"parts-first|light=low ∧ background=metal|3"},
@@ -83,4 +83,39 @@ func TestTheViewKeepsNoPartInMemory(t *testing.T) {
 	if len(cached.Rows) > 0 || err != nil {
 		t.Errorf("cached are %v; %v", cached.Rows, err)
 	}
+}
+
+// A round pays for its own rejected attempts, and a worker's pass rate counts each attempt once, whatever the gates.
+func TestTheCostOfARoundAndThePassRateOfAWorker(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	w := firstParts(t)
+	s := w.spaces["parts"]
+
+	made := func(round int, index uint64, worker string) loop.SampleRow {
+		row := sample("costly", loop.Name{Round: round, Index: index}, 0, 1)
+		row.Worker = worker
+		row.Millis = 1000
+		return row
+	}
+	rejected := func(row loop.SampleRow, gate string) loop.VerdictRow {
+		return loop.VerdictRow{
+			Campaign: row.Campaign, Name: row.Name, Worker: row.Worker, Generator: row.Generator,
+			Scenario: row.Scenario, Millis: row.Millis, Gate: gate, Reason: "it is bad",
+		}
+	}
+	w.addPart(loop.SampleParts, s.Name, w.samples(s, made(1, 0, "good"), made(1, 1, "good"), made(2, 0, "weak")))
+	w.addPart(loop.VerdictParts, s.Name, w.verdicts(s,
+		rejected(made(2, 1, "weak"), "blank"), rejected(made(2, 2, "weak"), "sharp"), rejected(made(2, 3, "weak"), "removed"),
+		rejected(made(3, 0, "broken"), "blank"), rejected(made(3, 1, "broken"), "blank")))
+
+	r := &records{Campaigns: []loop.CampaignRecord{
+		{Campaign: "costly", Gates: []string{"blank", "sharp"}, Spent: new(16.0), Seconds: 8},
+	}}
+	v := w.run(t.TempDir(), func(o *Options) { o.Records = r }).latest(w)
+	equalLines(t, "rounds", asked(t, v, "SELECT round, sum(samples), sum(money) FROM spending GROUP BY ALL ORDER BY ALL"),
+		[]string{"1|2|4", "2|1|8", "3|0|4"})
+	equalLines(t, "workers", asked(t, v,
+		"SELECT worker, sum(passed) / sum(attempts), sum(rejected) FROM gates WHERE campaign = 'costly' GROUP BY ALL ORDER BY ALL"),
+		[]string{"broken|0|2", "good|1|0", "weak|0.25|3"})
 }

@@ -112,7 +112,7 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 	for _, d := range l.derived {
 		columns = append(columns, sqlColumn{
 			name:    d.base,
-			sqlType: d.definition,
+			sqlType: d.definition(),
 			comment: "The derived label " + d.name +
 				", by the rules of the space's newest version; NULL where it is not known.",
 		})
@@ -231,6 +231,11 @@ type columnMapping struct{ into, from []string }
 func (m *columnMapping) add(column, expression string) {
 	m.into = append(m.into, ident(column))
 	m.from = append(m.from, expression)
+}
+
+// selectList returns the expressions, each under the name of its column.
+func (m *columnMapping) selectList() string {
+	return sqlList(lists.Tabulate(len(m.into), func(i int) string { return m.from[i] + " AS " + m.into[i] }))
 }
 
 // insertSQL returns the statement that inserts the rows of source, a table or an aliased subquery, into table.

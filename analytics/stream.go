@@ -26,15 +26,21 @@ import (
 	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/internal/spreadsheet"
 )
 
 // This file streams the whole result of a query from its child process (see child.go) to the client. The child writes
-// one line of JSON, a response that is empty unless there is an error, and then the rows in the requested format. The
+// one line of JSON, a response that is empty unless there is an error, and then the rows in the requested format. If
+// it fails after that line, it writes another response to standard error, and exits with streamFailed. The
 // server's side comes first, up to growPipe. The child's side begins at serveStream.
 
-// streamTimeoutFactor multiplies the timeout of a streaming query, because its client may read slowly.
+// streamTimeoutFactor multiplies the timeout of a streaming query, which may have to sort all rows before it sends the
+// first. The timeout begins again with each transfer, so that it does not limit the number of rows.
 const streamTimeoutFactor = 10
+
+// streamFailed is the exit status of a process that has written the reason for its incomplete output.
+const streamFailed = 4
 
 // Stream runs a query like Query, and writes all its rows in a format: api.Arrow, api.CSV, api.NDJSON or api.Parquet.
 // An invalid query fails before anything is written; a later error means that the output is incomplete.
@@ -104,12 +110,16 @@ func (v *View) streamStatement(
 ) error {
 	var out deferredWriter
 	err := v.runAdmitted(ctx, s, atLeast, streamTimeoutFactor*v.o.Queries.Time,
-		func(ctx context.Context, ticket *ticket, q request, _ *queryFiles) error {
+		func(ctx context.Context, ticket *ticket, q request, _ *queryFiles, progressed func()) error {
 			q.streamOptions = options
+			if share, isKnown := v.diskShare(); isKnown {
+				q.Limits.Disk = share // a sorted export spills all its rows
+			}
+
 			// Each attempt starts with an empty buffer, which drops the output of a preempted one.
 			out = deferredWriter{w: w, protect: func() error { return ticket.protect(ctx) }}
 			v.idle.stopOldest()
-			return streamFromProcess(ctx, q, &out)
+			return streamFromProcess(ctx, q, &out, progressed)
 		})
 	if err != nil {
 		return err
@@ -174,9 +184,12 @@ func growPipe(pipe io.Reader) {
 }
 
 // serveStream runs in the child process. It writes an empty response followed by all rows or schemas, or else a
-// response with the error. It returns the exit status of the process: 1 if the output is incomplete.
+// response with the error. It returns the exit status of the process.
 func (q *request) serveStream(db *sql.DB, out io.Writer) int {
-	debug.SetGCPercent(1000) // little memory stays live between batches, so collect rarely
+	// Little memory stays live between batches, so collect rarely. The limit keeps the heap within the address space
+	// that confine allows, of which the collector knows nothing.
+	debug.SetGCPercent(1000)
+	debug.SetMemoryLimit(streamHeap)
 
 	w := bufio.NewWriterSize(out, pipeBufferSize)
 	headerSent := false
@@ -201,8 +214,8 @@ func (q *request) serveStream(db *sql.DB, out io.Writer) int {
 		return response{}, q.sendRows(ctx, c, conn, sendHeader, w)
 	})
 
-	// Before the header, an error can be sent as the response. After it, only the exit status can report an error.
-	err := r.err()
+	// Before the header, an error can be sent as the response.
+	var err error
 	if !headerSent {
 		err = json.NewEncoder(w).Encode(r)
 	}
@@ -210,8 +223,23 @@ func (q *request) serveStream(db *sql.DB, out io.Writer) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
+
+	if headerSent && r.err() != nil {
+		if r.Refusal != nil { // it may quote a value of any length, and the parent keeps only the beginning
+			r.Refusal.Problem = r.Refusal.Problem[:min(len(r.Refusal.Problem), 2<<10)]
+		}
+		_ = json.NewEncoder(os.Stderr).Encode(r) // or the parent reports a crash
+		return streamFailed
+	}
 	return 0
 }
+
+const (
+	// streamHeap is the soft limit of a streaming process's Go heap, in bytes.
+	streamHeap = 160 << 20
+	// rowGroupBytes limits the uncompressed values in a row group of Parquet, which stays in memory until it is full.
+	rowGroupBytes = 32 << 20
+)
 
 // sendRows runs the query and writes its rows. It calls sendHeader only once the first batch has arrived, so that an
 // earlier error can still be sent as the response.
@@ -248,7 +276,10 @@ func (q *request) sendRows(ctx context.Context, c *cursor, conn *sql.Conn, sendH
 			batch, err = result.next()
 		}
 	}
-	return errors.Join(err, finish())
+	if err != nil {
+		return err // without a footer or an end-of-stream marker, which would make the output look complete
+	}
+	return finish()
 }
 
 // sendShapes sends two empty Arrow streams per query: one with its result schema, one with its parameter schema.
@@ -296,7 +327,8 @@ func (q *request) casts() map[bindings.Type]string {
 	return nil
 }
 
-// prepareWithCasts prepares the statement, with casts for the columns that the client cannot read.
+// prepareWithCasts prepares the statement, with casts for the columns that the client cannot read, and without the
+// hidden columns.
 func (s *statement) prepareWithCasts(c *cursor, casts map[bindings.Type]string) (*prepared, error) {
 	text := s.asSubquery()
 	q, err := c.prepare(text)
@@ -305,11 +337,19 @@ func (s *statement) prepareWithCasts(c *cursor, casts map[bindings.Type]string) 
 	}
 
 	expressions := q.castExpressions(casts)
-	if len(expressions) == 0 {
+	hidden := s.hiddenColumns(q.columnNames())
+	if len(expressions) == 0 && len(hidden) == 0 {
 		return q, nil
 	}
+
 	q.close()
-	return c.prepare(queries.Text("with_casts", sqlList(expressions), text))
+	if len(expressions) > 0 {
+		text = queries.Text("with_casts", sqlList(expressions), text)
+	}
+	if len(hidden) > 0 {
+		text = queries.Text("without_columns", sqlList(lists.Map(hidden, ident)), text)
+	}
+	return c.prepare(text)
 }
 
 // rowWriters has a constructor per media type. Each returns a function that writes a batch and one
@@ -332,7 +372,17 @@ func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() e
 	if err != nil {
 		return func(arrow.RecordBatch) error { return err }, func() error { return err }
 	}
-	return out.WriteBuffered, out.Close
+
+	buffered := uint64(0)
+	write := func(b arrow.RecordBatch) error {
+		if buffered >= rowGroupBytes {
+			out.NewBufferedRowGroup()
+			buffered = 0
+		}
+		buffered += lists.SumOf(b.Columns(), func(column arrow.Array) uint64 { return column.Data().SizeInBytes() })
+		return out.WriteBuffered(b)
+	}
+	return write, out.Close
 }
 
 // writeCSV writes a header and one line per row. NULL is an empty field, lists and structs are JSON, and text that a

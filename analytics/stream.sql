@@ -3,3 +3,8 @@
 -- example: casts = weather::VARCHAR AS weather
 -- example: query = FROM s.samples
 SELECT * REPLACE ({casts}) FROM ({query})
+
+-- name: without_columns(columns, query)
+-- example: columns = _row
+-- example: query = FROM s.samples
+SELECT * EXCLUDE ({columns}) FROM ({query})

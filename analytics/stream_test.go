@@ -17,6 +17,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/apache/arrow-go/v18/parquet/file"
 
 	"hone/api"
 	"hone/loop"
@@ -122,7 +123,7 @@ func TestStreamOfParquet(t *testing.T) {
 	}
 }
 
-// An error that is known in advance is reported before any output, and a truncated stream does not look complete.
+// An error that is known in advance is reported before any output.
 func TestStreamsSayWhatIsWrong(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
@@ -138,13 +139,50 @@ func TestStreamsSayWhatIsWrong(t *testing.T) {
 			}
 		}
 
-		var out bytes.Buffer
-		if err := v.Stream(t.Context(), "select case when i < 1000000 then i else error('stop')::int end as i from range(1000001) r(i)", 0, format, &out); err == nil {
-			t.Errorf("%s: %d bytes are taken for a whole answer", format, out.Len())
-		}
 		if err := v.Stream(t.Context(), "select * from range(10000000)", 0, format, full{}); !errors.Is(err, errFull) {
 			t.Errorf("%s: to somebody who reads nothing: %v", format, err)
 		}
+	}
+}
+
+func TestAStreamThatFailsLateSaysWhyAndHasNoEnd(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	w := newWorld(t)
+	v := w.run(t.TempDir()).latest(w)
+
+	const query = "SELECT if(i < 400000, md5(i::VARCHAR), error('row ' || i || repeat('!', 100000))) FROM range(400001) r(i)"
+	ends := map[string]string{api.Arrow: "\xff\xff\xff\xff\x00\x00\x00\x00", api.Parquet: "PAR1"}
+	for _, format := range []string{api.Arrow, api.CSV, api.NDJSON, api.Parquet} {
+		var out bytes.Buffer
+		err := v.Stream(t.Context(), query, 0, format, &out)
+		if refusal, ok := errors.AsType[*loop.Error](err); !ok || !strings.Contains(refusal.Problem, "row 400000") {
+			t.Errorf("%s: %.200v", format, err)
+		}
+		if end := ends[format]; out.Len() == 0 || (end != "" && strings.HasSuffix(out.String(), end)) {
+			t.Errorf("%s: %d bytes, which should be rows without the format's end", format, out.Len())
+		}
+	}
+}
+
+// Wide rows make a row group of Parquet large long before it has many rows.
+func TestAWideParquetExportFitsInLittleMemory(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	w := newWorld(t)
+	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Memory = 50 << 20 }).latest(w)
+
+	const query = "SELECT concat(i, repeat('x', 3000)) AS text FROM range(140000) r(i)"
+	var out bytes.Buffer
+	if err := v.Stream(t.Context(), query, 0, api.Parquet, &out); err != nil {
+		t.Fatal(err)
+	}
+	f, err := file.NewParquetReader(bytes.NewReader(out.Bytes()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if size := f.MetaData().RowGroup(0).TotalByteSize(); f.NumRows() != 140000 || size > 2*rowGroupBytes {
+		t.Errorf("%d rows, and %d bytes in the first row group", f.NumRows(), size)
 	}
 }
 

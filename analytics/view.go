@@ -428,3 +428,10 @@ func (v *View) spareDisk() int64 {
 	}
 	return math.MaxInt64
 }
+
+// diskShare returns the spare disk space for one query, if that is known. Each slot of the limiter gets an equal
+// share: there are AtOnce slots, and as many for slow queries.
+func (v *View) diskShare() (bytes int64, isKnown bool) {
+	spare := v.spareDisk()
+	return spare / int64(2*v.o.Queries.AtOnce), spare < math.MaxInt64
+}

@@ -46,12 +46,16 @@ func (c *Client) OwnSQL(ctx context.Context, query string, atLeast uint64) (Tabl
 var unknownIdentifier = regexp.MustCompile(`does not exist|not found in FROM clause`)
 
 // SQLRows is like SQL, but streams all rows in the given format: Arrow, CSV, NDJSON or Parquet. The caller closes
-// the reader. A truncated response causes a read error.
+// the reader. An incomplete result causes a read error, which is a [Problem] if the server has given a reason.
 func (c *Client) SQLRows(ctx context.Context, query string, atLeast uint64, format string) (io.ReadCloser, error) {
 	r, err := jsonRequest(sqlPath, Query{Query: query, AtLeast: atLeast})
 	if err != nil {
 		return nil, err
 	}
 	r.header.Set("Accept", format)
-	return c.openBody(ctx, r)
+	body, err := c.openBody(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return newStreamedRows(body), nil
 }

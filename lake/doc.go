@@ -24,7 +24,8 @@
 //	cluster                          the ID of the owning cluster
 //	leaders/CLUSTER.TENURE           a leader's mark, by which copies of a data directory notice each other (C18)
 //	reserve                          space that package server holds for garbage collection on a full disk
-//	tables.sql                       DuckDB views over the parts, without duplicate rows
+//	tables.sql                       the tables of hone sql, for plain DuckDB; package analytics writes it
+//	tables/NAME.json                 the rows of large tables that no part has, for that script
 //
 // E is the lake epoch given by the caller (C18), DIGEST the hex SHA-256 of the object's bytes, and hh its first two
 // digits. Puts are atomic and idempotent: an object is either complete under its final key or absent, and equal bytes

@@ -131,6 +131,7 @@ func (p *process) serve(
 	// get late, which is filled in once the coordinator exists.
 	memory := budgetOf(o.Memory)
 	memory.limitHeap()
+	memory.limitMediaReaders()
 
 	late := new(lateCoordinator)
 	viewOptions := analytics.Options{
@@ -183,7 +184,9 @@ func (p *process) serve(
 		logger:       o.Logger,
 	}
 	reserve := reserveFor(o)
+	tables := newLakeTables(node, late, view, store, o)
 	afterMaintenance := func() {
+		tables.afterMaintenance(ctx)
 		_ = scrubLog(ctx, node, o.Dir) // followPurges retries, and reports a lasting failure
 		disk.Invalidate()
 	}
@@ -349,7 +352,7 @@ func (p *process) serve(
 		},
 		func(ctx context.Context) error { return store.WatchOwnership(ctx, node.Cluster()) },
 		// The lake's tables.sql, with which it can be queried without a server.
-		func(ctx context.Context) error { return maintainTablesSQL(ctx, coord, store, o.Logger) },
+		tables.run,
 		func(ctx context.Context) error {
 			return followDeletions(ctx, nodeDeletionPoll, localDeletions(node), stage, store, o.Logger)
 		},

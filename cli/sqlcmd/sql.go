@@ -59,17 +59,8 @@ Example:
 				query = string(text)
 			}
 
-			// The server encodes the streamed formats, so only copy its response.
 			if format := StreamFormats[cmd.String("output")]; format != "" {
-				rows, err := cmdutil.NewClient(cmd).SQLRows(ctx, query, 0, format)
-				if err != nil {
-					return err
-				}
-				defer rows.Close()
-				if _, err = io.Copy(cmd.Writer, rows); err != nil {
-					return fmt.Errorf("the result is incomplete: %w", err)
-				}
-				return nil
+				return export(ctx, cmd, query, format)
 			}
 
 			result, err := cmdutil.NewClient(cmd).SQL(ctx, query, 0)

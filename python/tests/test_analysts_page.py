@@ -36,7 +36,7 @@ def test_a_notebook_and_plain_duckdb_agree(new_server: Callable[[], Server], mon
     def lake_agrees() -> bool:
         monkeypatch.chdir(server.directory)
         views = server.directory / "data" / "lake" / "tables.sql"
-        return views.exists() and '"samples"' in views.read_text() and counts_by_light(plain_duckdb) == served
+        return views.exists() and '"_shapes"' in views.read_text() and counts_by_light(plain_duckdb) == served
 
     # The lake's views lag behind the server.
     deadline = time.monotonic() + 60

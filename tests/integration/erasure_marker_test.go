@@ -210,7 +210,7 @@ func TestAnErasedMarkerIsInNoFileC35(t *testing.T) {
 	e.await("the search to find every kind of file", func() error {
 		found := strings.Join(search(), "\n")
 		isMissing := func(kind string) bool { return !strings.Contains(found, kind) }
-		return await.That(!slices.ContainsFunc([]string{".tar", ".parquet", ".duckdb", ".wal", ".snapshot"}, isMissing), found)
+		return await.That(!slices.ContainsFunc([]string{".tar", ".parquet", ".duckdb", ".wal", ".snapshot", "tables.sql"}, isMissing), found)
 	})
 
 	erase := func(args ...string) { e.try("", 0, "", append(args, "--reason", "request 7", "--yes")...) }

@@ -2,45 +2,39 @@ package integration
 
 import (
 	"database/sql"
+	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"hone/lake"
-	"hone/loop"
-	"hone/loop/evidence"
-	loopspace "hone/loop/space"
+	"hone/api"
+	"hone/tests/await"
 )
 
-// A reader that opens the lake through tables.sql sees each counted row, as many times as it counts.
-func TestLakeByItself(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	l, err := lake.Open(lake.Options{Dir: dir})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+// analystsPage is the page whose queries must also run in plain DuckDB.
+const analystsPage = "docs/analysts.md"
 
-	space := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{{Name: "light", Kind: loopspace.Ordinal, Levels: []loop.Level{{Name: "low", Target: .5}, {Name: "day", Target: .5}}}}}
-	part := func(void []uint32, examples ...string) loop.Added {
-		var rows []loop.Outcome
-		for _, e := range examples {
-			rows = append(rows, loop.Outcome{Example: e, Group: e, Loss: evidence.MicroUnits / 2, HasLoss: true, Scenario: []loop.Code{0}, Origin: evidence.Real, Source: loopspace.SourceTarget})
+// lakeAgrees fails unless queries give the same rows on a server and, once that has stopped, on its lake.
+func lakeAgrees(t *testing.T, client *api.Client, stop func(), lake string, queries []string) {
+	t.Helper()
+	asOneValue := func(query string) string {
+		return "SELECT coalesce(to_json(list(t ORDER BY t)), '[]')::VARCHAR FROM (" + strings.TrimSuffix(query, ";") + ") t"
+	}
+
+	served := make([]any, len(queries))
+	for i, query := range queries {
+		table, err := client.SQL(t.Context(), asOneValue(query), 0)
+		if err == nil {
+			err = exactly(fmt.Append(nil, table.Rows[0][0]), &served[i])
 		}
-		object, err := l.WriteOutcomes(t.Context(), 1, space, []loop.PostRows{{Post: loop.Post{ModelLine: "net", Version: "1"}, Rows: rows}})
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("%s: %v", query, err)
 		}
-		return loop.Added{Part: loop.Part{Kind: loop.OutcomeParts, Space: "parts", Object: object, Void: void}}
 	}
-	if err := l.WriteTables(t.Context(), 7, []loop.Added{part([]uint32{1}, "a", "b", "c"), part(nil, "d"), part([]uint32{0, 2}, "a", "b", "c")}); err != nil {
-		t.Fatal(err)
-	}
+	stop()
 
-	text, err := os.ReadFile(filepath.Join(dir, "tables.sql"))
+	script, err := os.ReadFile(filepath.Join(lake, "tables.sql"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,25 +45,60 @@ func TestLakeByItself(t *testing.T) {
 	defer db.Close()
 
 	// The test cannot go to the folder, as others run beside it.
-	if _, err := db.ExecContext(t.Context(), strings.ReplaceAll(string(text), "'parts/", "'"+dir+"/parts/")); err != nil {
-		t.Fatalf("%v\n%s", err, text)
-	}
-	rows, err := db.QueryContext(t.Context(), "SELECT concat_ws(' ', example, light, loss) FROM parts.outcomes ORDER BY ALL")
-	if err != nil {
+	db.SetMaxOpenConns(1)
+	if _, err := db.ExecContext(t.Context(), "SET file_search_path = "+api.SQLText(lake)+";\n"+string(script)); err != nil {
 		t.Fatal(err)
 	}
-	defer rows.Close()
 
-	var got []string
-	for rows.Next() {
-		var row string
-		if err := rows.Scan(&row); err != nil {
-			t.Fatal(err)
+	for i, query := range queries {
+		var text []byte
+		var plain any
+		err := db.QueryRowContext(t.Context(), asOneValue(query)).Scan(&text)
+		if err == nil {
+			err = exactly(text, &plain)
 		}
-		got = append(got, row)
+		if different := differences(served[i], plain, ""); err != nil || len(different) > 0 {
+			t.Errorf("in plain DuckDB: %v %q\n%s", err, different, query)
+		}
+	}
+}
+
+// repeatsOnTheLake runs the queries of a page that has been read, on the server and in plain DuckDB.
+func (r *reader) repeatsOnTheLake(p page) {
+	r.t.Helper()
+	var queries []string
+	for _, b := range p.blocks {
+		if b.language == "sql" {
+			queries = append(queries, strings.Join(b.lines, "\n"))
+		}
+	}
+	if len(queries) < 10 {
+		r.t.Fatalf("%s has %d queries", p.path, len(queries))
 	}
 
-	if want := []string{"a low 0.5", "b low 0.5", "c low 0.5", "d low 0.5"}; rows.Err() != nil || !slices.Equal(got, want) {
-		t.Errorf("%q, %v; want %q\n%s", got, rows.Err(), want, text)
+	stop := func() {
+		if err := r.servers["n1"].cmd.Process.Signal(os.Interrupt); err != nil {
+			r.t.Fatal(err)
+		}
+		await.Receive(r.t, r.servers["n1"].done)
 	}
+	lakeAgrees(r.t, api.New(r.url), stop, filepath.Join(r.dir, "data", "lake"), queries)
+}
+
+// stopsWithItsTablesInTheLake stops the server, and checks that plain DuckDB then finds the rows of all spaces.
+func (c *crew) stopsWithItsTablesInTheLake() {
+	c.t.Helper()
+	schemas, err := c.client.SQL(c.ctx, "SELECT DISTINCT schema FROM spaces", 0)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+
+	queries := []string{"FROM rounds", "FROM datasets SELECT dataset, version, samples", "FROM assets SELECT name, digest"}
+	for _, row := range schemas.Rows {
+		for _, table := range []string{"outcomes", "samples", "verdicts", "observations", "scores", "judged"} {
+			queries = append(queries, fmt.Sprintf("SELECT count(*), sum(hash(t::VARCHAR) >> 32) FROM (SELECT COLUMNS('^[^_]') FROM %s.%s) t",
+				api.SQLName(fmt.Sprint(row[0])), table))
+		}
+	}
+	lakeAgrees(c.t, c.client, func() { c.stop("server") }, c.data("server/lake"), queries)
 }

@@ -264,6 +264,9 @@ func TestPages(t *testing.T) {
 			t.Parallel()
 			r := newReader(t)
 			r.reads(first)
+			if first.path == analystsPage {
+				r.repeatsOnTheLake(first)
+			}
 			if first.path != setupPage {
 				return
 			}

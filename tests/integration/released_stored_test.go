@@ -73,7 +73,7 @@ func TestReleasedData(t *testing.T) {
 
 			c.start("server")
 			c.answersAsRecorded("the directory")
-			c.stop("server")
+			c.stopsWithItsTablesInTheLake()
 			refused(t, 0, "created node", "cluster", "restore", c.data("snapshot"), "--data", c.data("restored"), "--lake", c.data("server/lake"))
 			c.commands["server"] = func() *exec.Cmd {
 				return exec.Command(honeBinary(t), "serve", "--data", c.data("restored"), "--lake", c.data("server/lake"),

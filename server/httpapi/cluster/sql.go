@@ -166,10 +166,12 @@ func (c *routes) stream(ctx huma.Context, q *api.Query, format string) {
 		_, _ = out.Write(nil)
 	case err == nil:
 	case out.headerSent:
-		// The status has been sent, so abort the connection.
+		// The status has been sent, so say why in the body, and abort the connection.
 		if ctx.Context().Err() == nil {
 			c.Logger.Warn("query response aborted", "error", err)
 		}
+		_, _ = out.Write(api.FailureLine(api.ProblemFrom(err))) // the client may have disconnected
+		_ = out.controller.Flush()
 		panic(http.ErrAbortHandler)
 	default:
 		if p, ok := errors.AsType[*api.Problem](c.Problem(ctx.Context(), err)); ok {

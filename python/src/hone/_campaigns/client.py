@@ -256,7 +256,7 @@ class Client(Transport):
         """Runs an SQL query over outcomes and samples, and returns a list with one dict per row.
 
         The query sees every change that the server has acknowledged. ``to_pandas()``, ``to_polars()`` and ``arrow()``
-        convert a result of any size to a table.
+        convert a result of any size to a table, and ``save(path)`` writes it to a file.
 
         >>> client.sql("select light, avg(correct::int) as accuracy from parts.outcomes group by all")  # doctest: +SKIP
         [{'light': 'low', 'accuracy': 0.61}, {'light': 'day', 'accuracy': 0.93}]

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import http.client
 import io
-from collections.abc import Callable, Iterable
-from contextlib import AbstractContextManager
+import os
+import shutil
+import uuid
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from importlib import import_module
 from json import loads
+from pathlib import Path
 from typing import IO, Any
 
 from ..errors import HoneError
@@ -17,6 +21,52 @@ Rerun = Callable[[str], "AbstractContextManager[IO[bytes]]"]
 
 ARROW = "application/vnd.apache.arrow.stream"
 NDJSON = "application/x-ndjson"
+FORMATS = {
+    ".parquet": "application/vnd.apache.parquet",
+    ".csv": "text/csv",
+    ".ndjson": NDJSON,
+    ".jsonl": NDJSON,
+    ".arrow": ARROW,
+}
+
+# A result that fails after its first rows ends in a line with this marker and a problem document, of at most that size.
+FAILURE_MARKER = b"\n#hone: the result is incomplete: "
+MAX_FAILURE_LINE = 16 << 10
+CONNECTION_LOST = (
+    "the connection was closed: the server has stopped, a proxy has timed out, or no rows were read for a minute"
+)
+
+
+class Rows(io.RawIOBase):
+    """The body of a streamed result. It holds back the last bytes until it knows whether they report a failure."""
+
+    def __init__(self, body: Any) -> None:
+        self._body = body
+        self._held = bytearray()
+        self._ended = False
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        while not self._ended and len(self._held) <= MAX_FAILURE_LINE:
+            try:
+                received = self._body.read1(1 << 20)  # unlike read, it loses nothing before an error
+            except (http.client.HTTPException, OSError):
+                raise HoneError(f"the result is incomplete: {self._failure()}") from None
+            self._held += received
+            self._ended = not received
+
+        count = min(len(buffer), len(self._held) - (0 if self._ended else MAX_FAILURE_LINE))
+        buffer[:count] = self._held[:count]
+        del self._held[:count]
+        return count
+
+    def _failure(self) -> str:
+        try:
+            return str(loads(self._held.rsplit(FAILURE_MARKER, 1)[1])["detail"])
+        except (IndexError, ValueError):
+            return CONNECTION_LOST
 
 
 class Answer(list[dict[str, Any]]):
@@ -32,15 +82,34 @@ class Answer(list[dict[str, Any]]):
     def __reduce_ex__(self, protocol: object) -> Any:
         return list, (list(self),)  # copies and pickles are plain lists
 
+    @contextmanager
+    def _open(self, media_type: str) -> Iterator[IO[bytes]]:
+        with self._rerun(media_type) as body:
+            yield io.BufferedReader(Rows(body), 1 << 20)
+
+    def save(self, path: str | os.PathLike[str]) -> None:
+        """Writes all rows to a ``.parquet``, ``.csv``, ``.ndjson`` or ``.arrow`` file.
+
+        The rows are streamed, and the file appears only when it is complete.
+        """
+        target = Path(path)
+        media_type = FORMATS.get(target.suffix.lower())
+        if media_type is None:
+            raise HoneError(f"{target.name}: the name must end in one of {', '.join(FORMATS)}")
+
+        partial = target.with_name(f".{target.name}.{uuid.uuid4().hex[:8]}.partial")
+        try:
+            with partial.open("wb") as file, self._open(media_type) as rows:
+                shutil.copyfileobj(rows, file)
+            partial.replace(target)
+        finally:
+            partial.unlink(missing_ok=True)
+
     def arrow(self) -> Any:
         """A ``pyarrow.Table`` of all rows."""
-        pyarrow = _import_optional("pyarrow")
         ipc = _import_optional("pyarrow.ipc")
-        with self._rerun(ARROW) as body:
-            try:
-                return ipc.open_stream(body).read_all()
-            except (http.client.HTTPException, OSError, pyarrow.ArrowInvalid) as error:
-                raise HoneError(f"the response was truncated: {error}") from None
+        with self._open(ARROW) as rows:
+            return ipc.open_stream(rows).read_all()
 
     def to_pandas(self) -> Any:
         """A ``pandas.DataFrame`` of all rows; levels are categories, in the order of the space."""
@@ -61,11 +130,8 @@ class Answer(list[dict[str, Any]]):
     def to_polars(self) -> Any:
         """A ``polars.DataFrame`` of all rows."""
         polars = _import_optional("polars")
-        with self._rerun(ARROW) as body:
-            try:
-                table = polars.read_ipc_stream(io.BytesIO(body.read()))
-            except (http.client.HTTPException, OSError) as error:
-                raise HoneError(f"the response was truncated: {error}") from None
+        with self._open(ARROW) as rows:
+            table = polars.read_ipc_stream(io.BytesIO(rows.read()))
 
         # As in to_pandas. A number that does not fit becomes null, and its column then stays as it is.
         for name, kind in table.schema.items():
@@ -86,11 +152,8 @@ class LongAnswer(Answer):
         return other + self
 
     def _fetch(self) -> None:
-        with self._rerun(NDJSON) as body:
-            try:
-                rows = [loads(line) for line in body]
-            except (http.client.HTTPException, OSError, ValueError) as error:
-                raise HoneError(f"the response was truncated: {error}") from None
+        with self._open(NDJSON) as lines:
+            rows = [loads(line) for line in lines]
 
         # Become a plain Answer, whose list methods are not wrapped, so that the rows are fetched only once.
         self.__class__ = Answer  # type: ignore[assignment]
