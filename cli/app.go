@@ -180,7 +180,7 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.Command {
 // offlineCommands do not contact a server. They accept --server and --stale like all commands, because those flags
 // may appear anywhere, but hide them from their help.
 var offlineCommands = []string{
-	"init", "slices", "schema", "space init", "space check", "space preview",
+	"init", "schema", "space init", "space check", "space preview",
 	"fleet simulate", "generator check", "gate check",
 	"tag check", "tag apply", "completion bash", "completion zsh", "completion fish", "cluster restore", "version",
 }

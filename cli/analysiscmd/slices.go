@@ -30,8 +30,8 @@ func SlicesCommand() *cli.Command {
 	search := evidence.DefaultSearch()
 	return &cli.Command{
 		Name:      "slices",
-		Usage:     "find the slices where a model fails in a table of evaluation results; needs no server",
-		ArgsUsage: "FILE",
+		Usage:     "find the slices where a model fails in a table of evaluation results, or in its outcomes on the server",
+		ArgsUsage: "FILE|LINE@VERSION",
 		Flags: slices.Concat(tableinput.SelectionFlags(), []cli.Flag{
 			&cli.IntFlag{
 				Name:        "order",
@@ -42,9 +42,10 @@ func SlicesCommand() *cli.Command {
 			flags.Int("runs", search.Runs,
 				"let a condition span up to `N` adjacent bins of a numeric column; not with sliceline"),
 			flags.String("compare",
-				"find regressions against a `BASELINE`: another file, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"),
+				"find regressions against a `BASELINE`: another file or LINE@VERSION, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"),
 			flags.OptionalString("example", "with --compare: the `COLUMNS` that identify an example",
 				"a column that is unique for each model"),
+			flags.String("space", "with LINE@VERSION: the `SPACE`, if the version has outcomes in several"),
 			flags.Int("top", search.Slices, "show the top `N` slices"),
 			&cli.FloatFlag{
 				Name:  "fdr",
@@ -57,7 +58,10 @@ func SlicesCommand() *cli.Command {
 It has one row per evaluated example. Columns become factors, numeric columns are binned (a
 condition may span adjacent bins: speed=[40,60)), and a list column becomes one factor per tag.
 --error is a DuckDB SQL expression: a condition, a 0/1 value, or a non-negative loss, which is
-tested by its mean. It defaults to the column correct, if there is one.
+tested by its mean. It defaults to the column correct, if there is one. The model's predictions are
+not searched, unless --factors names them.
+
+A FILE needs no server. LINE@VERSION reads a model version's rows of the table current_outcomes.
 
 Rows from the same clip, image or patient are correlated: pass that column to --group, and slices
 are tested with their effective sample size. Each slice after the first is tested on the rows that
@@ -70,6 +74,7 @@ of a significance test, for comparison with other tools.
 Examples:
    hone slices evals.parquet --error 'correct = false' --group clip
    hone slices new.csv --compare old.csv
+   hone slices detector@7 --where "eval_set = 'field'" --compare detector@6
    hone slices benchmark.csv --compare model=small,large
    hone slices evals.parquet --error 'correct = false' --objective sliceline --alpha 0.95 --support 100 --top 10`,
 		Action: cmdutil.OneArg("FILE", func(ctx context.Context, cmd *cli.Command, path string) error {
@@ -91,7 +96,7 @@ Examples:
 
 // searchTable reads a table, searches it for slices and prints the result.
 func searchTable(ctx context.Context, cmd *cli.Command, path string, search evidence.Search) (err error) {
-	loaded, err := tableinput.Open(ctx, cmd, path)
+	loaded, err := openResults(ctx, cmd, path)
 	if err != nil {
 		return err
 	}
@@ -197,17 +202,17 @@ var verdictName = regexp.MustCompile(
 var twoModels = regexp.MustCompile(`^([^=]+)=([^,']+),([^,']+)$`)
 
 // pairRows pairs the table's rows with those of the baseline that --compare names.
-// Its value is tried as a table's file or glob, then as COLUMN=BASELINE,MODEL, and otherwise is taken for an SQL
+// Its value is tried as a table's file or glob or a model version, then as COLUMN=BASELINE,MODEL, and otherwise is taken for an SQL
 // expression for the baseline's error. errorExpr is the expression for the model's error.
 func pairRows(ctx context.Context, cmd *cli.Command, table *tablefile.LoadedTable, errorExpr string) (err error) {
 	argument := cmd.String("compare")
 	baseline := tablefile.Baseline{Error: argument, Example: cmdutil.SplitList(cmd.String("example"))}
 	files, _ := filepath.Glob(argument) // an SQL expression need not be a valid glob
 	_, statErr := os.Stat(argument)
-	isTable := statErr == nil || len(files) > 0 || tableName.MatchString(argument)
+	isTable := statErr == nil || len(files) > 0 || tableName.MatchString(argument) || isModelVersion(argument)
 
 	if isTable {
-		baseline.Table, err = tableinput.Open(ctx, cmd, argument)
+		baseline.Table, err = openResults(ctx, cmd, argument)
 		if err != nil {
 			return err
 		}

@@ -56,6 +56,11 @@ func FlagError(err error) error {
 
 // Open opens a table, fails if it has no rows, and prints the reader's notes.
 func Open(ctx context.Context, cmd *cli.Command, path string) (*tablefile.LoadedTable, error) {
+	return OpenAs(ctx, cmd, path, path)
+}
+
+// OpenAs is [Open] for a temporary file, which the user knows by another name.
+func OpenAs(ctx context.Context, cmd *cli.Command, path, name string) (*tablefile.LoadedTable, error) {
 	r, closeBar := ReadOptions(cmd)
 	t, err := tablefile.ReadTable(ctx, path, cmd.String("where"), r)
 	closeBar()
@@ -63,12 +68,13 @@ func Open(ctx context.Context, cmd *cli.Command, path string) (*tablefile.Loaded
 		return nil, FlagError(err)
 	}
 
+	t.Path = name
 	if t.Rows == 0 {
 		problem := "there are no rows"
 		if cmd.String("where") != "" {
 			problem += " for which --where holds"
 		}
-		return nil, errors.Join(fmt.Errorf("%s: %s", path, problem), t.Close())
+		return nil, errors.Join(fmt.Errorf("%s: %s", name, problem), t.Close())
 	}
 
 	PrintNotes(cmd.ErrWriter, t.File)

@@ -97,9 +97,17 @@ func (t *LoadedTable) Encode(ctx context.Context, selection Selection) (*Encoded
 		all = t.pooled
 	}
 
+	var results map[string]string
+	if selection.Error != "" && len(selection.Factors) == 0 {
+		results, err = t.resultColumns(ctx, errorExpr.text)
+		if err != nil {
+			return nil, errorExpr.evalError(ctx, err)
+		}
+	}
+
 	// The columns that the error is computed from must not be searched. They are encoded all the same, and end up in
 	// Rows.Told, so that the search can recognise a factor that merely duplicates one of them.
-	columns, errorColumns := encoded.chooseColumns(all, selection, errorExpr.columns)
+	columns, errorColumns := encoded.chooseColumns(all, selection, errorExpr.columns, results)
 
 	// Choose the levels of each column from its statistics.
 	allProfiles, err := t.profiles(ctx, relation, slices.Concat(columns, errorColumns))
@@ -153,9 +161,9 @@ func (t *LoadedTable) Encode(ctx context.Context, selection Selection) (*Encoded
 }
 
 // chooseColumns returns the columns that may become factors, and those that the error is computed from, which
-// usedByError names. It adds the columns that a flag uses to c.LeftOut.
+// usedByError names. It adds to c.LeftOut the columns that a flag uses, and those for which results has a reason.
 func (c *Encoded) chooseColumns(
-	all []Column, selection Selection, usedByError []string,
+	all []Column, selection Selection, usedByError []string, results map[string]string,
 ) (columns, errorColumns []Column) {
 	for _, column := range all {
 		// A flag that names a list column also applies to the tag columns derived from it (see tag.go).
@@ -179,6 +187,10 @@ func (c *Encoded) chooseColumns(
 			leaveOut("--compare uses it")
 		case column.Name == selection.Group:
 			leaveOut("--group uses it")
+		case results[column.Name] != "":
+			leaveOut(results[column.Name])
+		case fileColumn != nil && results[fileColumn.tagOf] != "":
+			leaveOut(results[fileColumn.tagOf])
 		default:
 			columns = append(columns, column)
 		}

@@ -138,7 +138,8 @@ def slices(
 ) -> Findings:
     """Finds the slices in which a model fails. The arguments correspond to the flags of ``hone slices``.
 
-    ``table`` is a DataFrame of pandas or polars, an Arrow table, a Hugging Face dataset, a list of dicts or a path.
+    ``table`` is a DataFrame of pandas or polars, an Arrow table, a Hugging Face dataset, a list of dicts, a path,
+    or a model version on the server, as ``"detector@7"``.
     ``compare`` is the baseline's table, or ``"model=old,new"``, or the baseline's error as an expression. ``columns``
     says what columns are, as ``{"digit": "text"}``.
 
@@ -189,6 +190,8 @@ def _find_binary(caller: str) -> str:
 
 def _save_table(table: Any, path: Path) -> str:
     """Writes the table to ``path`` as Parquet or JSON, unless it is a file already. Returns the file's path."""
+    if isinstance(table, str) and "@" in table and not table.startswith("-") and not os.path.exists(table):
+        return table  # a model version
     if isinstance(table, (str, os.PathLike)):
         return os.path.abspath(table)
 

@@ -1,0 +1,73 @@
+"""Results of any size leave the server through a file, or through hone slices."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+import hone
+from servers import Server
+
+MANY = "SELECT i, md5(i::VARCHAR) AS text FROM range(300000) r(i)"
+FAILS_LATE = "SELECT if(i < 400000, md5(i::VARCHAR), error('bad row ' || i)) AS text FROM range(500000) r(i)"
+FORMATS = ["csv", "ndjson", "arrow", "parquet"]
+
+
+def test_a_result_is_saved_whole(server: Server, tmp_path: Path) -> None:
+    answer = server.client.sql(MANY)
+    answer.save(tmp_path / "rows.csv")
+    assert len((tmp_path / "rows.csv").read_text().splitlines()) == 300_001
+    with pytest.raises(hone.HoneError, match=r"must end in one of \.parquet"):
+        answer.save(tmp_path / "rows.xlsx")
+
+
+@pytest.mark.parametrize("name", FORMATS)
+def test_a_failed_save_says_why_and_keeps_the_earlier_file(server: Server, tmp_path: Path, name: str) -> None:
+    path = tmp_path / f"rows.{name}"
+    path.write_text("earlier")
+    with pytest.raises(hone.HoneError, match="bad row 400000"):
+        server.client.sql(FAILS_LATE).save(path)
+    assert [file.read_text() for file in tmp_path.iterdir()] == ["earlier"]
+
+
+def test_a_failed_conversion_says_why(server: Server) -> None:
+    pytest.importorskip("pyarrow")
+    answer = server.client.sql(FAILS_LATE)
+    for convert in (answer.arrow, answer.__len__):
+        with pytest.raises(hone.HoneError, match="bad row 400000"):
+            convert()
+
+
+@pytest.mark.parametrize("name", FORMATS)
+def test_a_failed_command_says_why_and_leaves_no_rows(server: Server, binary: str, tmp_path: Path, name: str) -> None:
+    command = [binary, "sql", "--server", server.url, "--output", name, FAILS_LATE]
+    path = tmp_path / "rows"
+    path.write_text("earlier")
+    with path.open("ab") as file:
+        done = subprocess.run(command, stdout=file, stderr=subprocess.PIPE, check=False)
+    assert (done.returncode != 0, path.read_text()) == (True, "earlier")
+    assert b"bad row 400000" in done.stderr
+
+    piped = subprocess.run(command, capture_output=True, check=False)
+    assert piped.stdout.splitlines()[-1].startswith(b"#hone: the result is incomplete: ")
+
+
+def test_slices_of_a_model_version(server: Server, binary: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HONE_SERVER", server.url)
+    monkeypatch.setenv("PATH", f"{Path(binary).parent}{os.pathsep}{os.environ['PATH']}")
+    for version, dark_failures in (("1", 1), ("2", 5)):
+        with hone.Run(space="shapes", model=f"sliced@{version}", eval_set="sliced") as run:
+            for i in range(600):
+                is_dark = i % 7 < 2
+                fails = i % 10 < (dark_failures if is_dark else 1)
+                scenario = {"light": "low" if is_dark else "day"}
+                run.log({"example": f"{i}.png", "scenario": scenario, "label": "a", "prediction": "ab"[fails]})
+
+    assert [found.sql for found in hone.slices("sliced@2")] == ["light = 'low'"]
+    command = [binary, "slices", "sliced@2", "--compare", "sliced@1", "--output", "json"]
+    regressions = json.loads(subprocess.run(command, capture_output=True, check=True).stdout)
+    assert [found["name"] for found in regressions] == ["light=low"]
+    with pytest.raises(hone.HoneError, match="sliced@3 is no file, and the server has no outcomes"):
+        hone.slices("sliced@3")
