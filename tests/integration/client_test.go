@@ -83,7 +83,7 @@ var decision = api.Decision{
 	Strategy: "hone", SpaceVersion: 1, PolicyVersion: 2, EvidenceRows: 12345, FailureRate: .1234, Step: .8, KL: .1234567,
 	Components: []api.Component{
 		{Domain: "train", Number: 0, Name: "everything", Over: "base", Share: .92, Quota: 1380},
-		{Domain: "train", Number: 1, Name: "light=low ∧ glove=yes", Over: "base", Slice: map[string]string{"light": "low", "glove": "yes"},
+		{Domain: "train", Number: 1, Name: "light=low ∧ glove=yes", Over: "base", Signal: "failing_slices", Slice: map[string]string{"light": "low", "glove": "yes"},
 			Share: .08, Quota: 120, Reason: &reason},
 		{Domain: "evaluation", Number: 0, Name: "everything", Over: "target", Share: .5, Quota: 1500, Source: "target"},
 		{Domain: "evaluation", Number: 1, Name: "everything", Over: "base", Share: .5, Quota: 1500, Source: "mixture"},

@@ -108,6 +108,7 @@ func (c *crew) answersAsRecorded(of string) {
 			c.t.Fatal(err)
 		}
 
+		correctUncounted(r)
 		got, err := ask(c.ctx, c.server, r.Ask)
 		if err != nil {
 			c.t.Errorf("%s: %v", of, err)
@@ -121,6 +122,21 @@ func (c *crew) answersAsRecorded(of string) {
 	if c.t.Failed() {
 		c.t.Error("Whoever upgrades loses what is gone here: have this build read what the older one wrote, or migrate it when it is opened. " +
 			"Where the old answer was wrong, replace it in the archive's answers.ndjson")
+	}
+}
+
+// correctUncounted corrects a recorded answer of the table components. Releases before 0.8 said "0 failures in 0 rows"
+// for a component whose outcomes the decision had not counted, such as the replay of failures.
+func correctUncounted(r answer) {
+	rows, _ := r.Answer.([]any)
+	if !strings.Contains(strings.Join(r.Ask, " "), " from components ") {
+		return
+	}
+	for _, row := range rows {
+		if columns, _ := row.(map[string]any); columns["rows"] == json.Number("0") {
+			columns["rows"] = nil
+			columns["failures"] = nil
+		}
 	}
 }
 
