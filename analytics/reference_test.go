@@ -159,7 +159,7 @@ func firstParts(t *testing.T) *world {
 	base := space.Component{Domain: loopsample.Train, Share: 1 << 32, Quota: 1000}
 	decide(1, base)
 	evaluate("1", 8, 32, 2, 4)
-	boost := space.Component{Domain: loopsample.Train, Number: 1, Share: 1 << 30, Quota: 250, Slice: slice, Reason: &space.Reason{Rows: 40, Failures: 32, Rate: .78, Lift: 2.7,
+	boost := space.Component{Domain: loopsample.Train, Number: 1, Share: 1 << 30, Quota: 250, Slice: slice, Reason: &space.Reason{Support: 40, Value: 1, Rows: 40, Failures: 32, Rate: .78, Lift: 2.7,
 		Sentence: "Boosted: 32 of 40 fail, 2.7 times as often as elsewhere."}}
 	decide(2, base, boost)
 	made := sample("parts-first", loop.Name{Round: 2, Component: 1, Index: 17}, 0, 1)

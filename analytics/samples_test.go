@@ -28,7 +28,7 @@ func decided(campaign string, number int) *loop.DecidedRound {
 			EvidenceRows: 3, FailureRate: .25, Step: .5, KL: .125, Components: []space.Component{
 				{Domain: loopsample.Train, Number: 0, Over: space.OverBase, Share: 3 << 30, Quota: 30},
 				{Domain: loopsample.Train, Number: 1, Over: space.OverBase, Share: 1 << 30, Quota: 10, Slice: loop.Slice{{Factor: 0, Level: 1}, {Factor: 1, Level: 1}},
-					By: &space.Predicate{Factor: 2, Level: 1}, Reason: &space.Reason{Rows: 40, Failures: 30, Rate: .7, Lift: 2.5, Q: .001, Sentence: "it's bad"}},
+					By: &space.Predicate{Factor: 2, Level: 1}, Reason: &space.Reason{Rows: 40, Failures: 30, Support: 40, Value: 1, Rate: .7, Lift: 2.5, Q: .001, Sentence: "it's bad"}},
 				{Domain: loopsample.Evaluation, Number: 0, Over: space.OverTarget, Share: 1 << 31, Quota: 5, Source: space.SourceTarget},
 				{Domain: loopsample.Evaluation, Number: 1, Over: space.OverBase, Share: 1 << 31, Quota: 5, Source: space.SourceMixture},
 			}}}
@@ -77,10 +77,10 @@ func TestLineage(t *testing.T) {
 	equalLines(t, "rounds", v.table(`SELECT * EXCLUDE (decided_at, settings_for) REPLACE (settings::VARCHAR AS settings) FROM rounds WHERE campaign = 'c'`), []string{
 		fmt.Sprintf("c|1|shapes|1|p|4|hone|{fidelity=draft}|%s|evidence/1/ab/abc|3|3|18446744073709551615|0.5|0.125|0.25", digestOf(77))})
 	equalLines(t, "components", v.table(`SELECT * EXCLUDE (campaign, round, fixed, levels), fixed::VARCHAR, levels::VARCHAR FROM components WHERE campaign = 'c' ORDER BY ALL`), []string{
-		"evaluation|0|everything|0.5|5|target|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|{}|{}",
-		"evaluation|1|everything|0.5|5|mixture|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|{}|{}",
-		"train|0|everything|0.75|30|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|{}|{}",
-		"train|1|select=🙂 ∧ size=large ∧ glove=yes|0.25|10|<nil>|40|30|0.7|2.5|0.001|it's bad|1|failing_slices|<nil>|{select=🙂, size=large, glove=yes}|{select=[🙂], size=[large], glove=[yes]}",
+		"evaluation|0|everything|0.5|5|target|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|4|hone|{}|{}",
+		"evaluation|1|everything|0.5|5|mixture|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|4|hone|{}|{}",
+		"train|0|everything|0.75|30|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|4|hone|{}|{}",
+		"train|1|select=🙂 ∧ size=large ∧ glove=yes|0.25|10|<nil>|40|30|0.7|2.5|0.001|it's bad|1|failing_slices|<nil>|4|hone|{select=🙂, size=large, glove=yes}|{select=[🙂], size=[large], glove=[yes]}",
 	})
 }
 
