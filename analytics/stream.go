@@ -366,8 +366,17 @@ var rowWriters = map[string]func(*rows, io.Writer) (write func(arrow.RecordBatch
 
 // writeParquet writes a Parquet file, buffering one row group in memory.
 func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
-	out, err := pqarrow.NewFileWriter(r.schema, w,
-		parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Zstd), parquet.WithMaxRowGroupLength(1<<17)),
+	properties := []parquet.WriterProperty{
+		parquet.WithCompression(compress.Codecs.Zstd),
+		parquet.WithMaxRowGroupLength(1 << 17),
+	}
+	for _, f := range r.schema.Fields() {
+		if arrow.IsFloating(f.Type.ID()) { // measurements rarely repeat, so a dictionary would only cost time and memory
+			properties = append(properties, parquet.WithDictionaryFor(f.Name, false))
+		}
+	}
+
+	out, err := pqarrow.NewFileWriter(r.schema, w, parquet.NewWriterProperties(properties...),
 		pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema()))
 	if err != nil {
 		return func(arrow.RecordBatch) error { return err }, func() error { return err }
