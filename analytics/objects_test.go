@@ -42,7 +42,7 @@ func TestObjectsOfAnExample(t *testing.T) {
 
 	equalLines(t, "judged", v.table(`SELECT example, object, "group", failed FROM shapes.judged ORDER BY ALL`), []string{
 		"a|1|a|false", "a|2|a|false", "a|2|a|true", "a|3|a|false", "b|1|b|true", "z|<nil>|z|false", "z|<nil>|z|true"})
-	posted, err := v.CountPosted(t.Context(), "net", "1", 0)
+	posted, err := v.CountPosted(t.Context(), "net", "1", 0, inAnyTable)
 	want := loop.Posted{Sets: []loop.PostedSet{{Space: s.Name, EvalSet: post.EvalSet, Rows: 7, Examples: 3, Objects: 3}},
 		Repeated: []loop.Void{{Reference: before, Rows: []uint32{0}}, {Reference: first, Rows: []uint32{1}}}}
 	if err != nil || !reflect.DeepEqual(posted, want) {
@@ -84,7 +84,7 @@ func TestFactorCalledObject(t *testing.T) {
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(two, post, found("b/")...))
 	equalLines(t, "version 2", v.latest(w).table(`SELECT example, object, object_2 FROM shapes.outcomes ORDER BY ALL`),
 		[]string{"a|<nil>|1", "a|<nil>|2", "b|no|<nil>"})
-	if posted, err := v.CountPosted(t.Context(), "net", "1", 0); err != nil || len(posted.Repeated) > 0 || posted.Sets[0].Examples != 2 {
+	if posted, err := v.CountPosted(t.Context(), "net", "1", 0, inAnyTable); err != nil || len(posted.Repeated) > 0 || posted.Sets[0].Examples != 2 {
 		t.Errorf("posted: %+v (%v)", posted, err)
 	}
 }

@@ -23,13 +23,21 @@ import (
 
 // CountPosted counts the outcomes of a model version, at sequence atLeast or later, and finds duplicates: rows of the
 // same task and evaluation set that agree in the key columns of [loop.OutcomeColumns] and in the level of every factor.
-func (v *View) CountPosted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error) {
+// It reads only the tables for which mayHave is true, because even an empty one costs milliseconds.
+func (v *View) CountPosted(
+	ctx context.Context, line, version string, atLeast uint64, mayHave func(space string, kind loop.PartKind) bool,
+) (loop.Posted, error) {
 	var posted loop.Posted
 	voids := map[uint64]*loop.Void{}
 	scoreVoids := map[uint64]*loop.Void{}
 	err := v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		if err := l.postedScores(ctx, conn, line, version, &posted, scoreVoids); err != nil {
-			return err
+		if mayHave(l.space, loop.ScoreParts) {
+			if err := l.postedScores(ctx, conn, line, version, &posted, scoreVoids); err != nil {
+				return err
+			}
+		}
+		if !mayHave(l.space, loop.OutcomeParts) {
+			return nil
 		}
 
 		sets, err := l.postedSets(ctx, conn, line, version)

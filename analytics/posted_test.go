@@ -46,7 +46,7 @@ func TestPostedFindsWhatWasPostedAgain(t *testing.T) {
 	v := w.run(t.TempDir())
 	posted := func() loop.Posted {
 		t.Helper()
-		got, err := v.CountPosted(t.Context(), "net", "1", uint64(len(w.changes)))
+		got, err := v.CountPosted(t.Context(), "net", "1", uint64(len(w.changes)), inAnyTable)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -113,9 +113,11 @@ func BenchmarkPosted(b *testing.B) {
 	}
 
 	for b.Loop() {
-		got, err := v.CountPosted(b.Context(), "m", "1", 0)
+		got, err := v.CountPosted(b.Context(), "m", "1", 0, inAnyTable)
 		if err != nil || got.Sets[0].Examples != int64(*postedRows) {
 			b.Fatalf("%+v (%v)", got.Sets, err)
 		}
 	}
 }
+
+func inAnyTable(string, loop.PartKind) bool { return true }

@@ -79,7 +79,9 @@ type View interface {
 // Package analytics implements it.
 type Outcomes interface {
 	// CountPosted counts the outcomes and finds duplicates.
-	CountPosted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error)
+	CountPosted(
+		ctx context.Context, line, version string, atLeast uint64, mayHave func(space string, kind loop.PartKind) bool,
+	) (loop.Posted, error)
 	// Matches compares each row of a post with the current result of its example.
 	Matches(ctx context.Context, space *loop.Space, post *loop.PostRows, atLeast uint64) ([]correction.Match, error)
 	// CountUnscored counts the samples in a post of scores that are new to its version.

@@ -93,7 +93,7 @@ func (c *Coordinator) checkLateRows(ctx context.Context, in *SealRequest, v *sta
 		return nil
 	}
 
-	posted, err := c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, v.LateSequence)
+	posted, err := c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, v.LateSequence, mayHaveRows(v))
 	if err != nil || slices.ContainsFunc(posted.Sets, func(set loop.PostedSet) bool { return set.Rows == in.Rows }) {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
 )
@@ -85,7 +86,7 @@ func (c *Coordinator) trySeal(
 	var posted loop.Posted
 	if c.options.Outcomes != nil && !v.Sealed {
 		var err error
-		posted, err = c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, c.node.Sequence())
+		posted, err = c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, c.node.Sequence(), mayHaveRows(&v))
 		if err != nil {
 			return SealResult{}, fmt.Errorf("seal %s@%s: %w", in.Line, in.Version, err)
 		}
@@ -141,6 +142,19 @@ func (c *Coordinator) trySeal(
 	}
 	_ = event.(state.ModelSealed) // asserts the type of the result
 	return SealResult{version(), append(c.sealWarnings(ctx, in.Line, &posted), notices...)}, nil
+}
+
+// mayHaveRows returns a function that reports whether a version may have outcomes, or scores, in a space.
+func mayHaveRows(v *state.ModelVersion) func(space string, kind loop.PartKind) bool {
+	// Rows from before state.TracingSpaces may be in any space.
+	traced := lists.SumOf(v.Posted, func(p state.SpaceRows) int64 { return p.Rows })
+	hasUntraced := uint64(traced) < v.Rows+v.Scores
+
+	return func(space string, kind loop.PartKind) bool {
+		return hasUntraced || slices.ContainsFunc(v.Posted, func(p state.SpaceRows) bool {
+			return p.Space == space && p.Scores == (kind == loop.ScoreParts)
+		})
+	}
 }
 
 // sealWarnings warns of scores that were replaced, and of a version from which a campaign can learn nothing. Outcomes

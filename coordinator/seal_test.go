@@ -21,7 +21,7 @@ type outcomes struct {
 	merged bool
 }
 
-func (o *outcomes) CountPosted(context.Context, string, string, uint64) (loop.Posted, error) {
+func (o *outcomes) CountPosted(context.Context, string, string, uint64, func(string, loop.PartKind) bool) (loop.Posted, error) {
 	if o.merged {
 		o.merged = false
 		return loop.Posted{Sets: o.posted.Sets, Repeated: []loop.Void{{Reference: 1, Rows: []uint32{0, 1, 2}}}}, nil

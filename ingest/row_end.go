@@ -122,6 +122,9 @@ func (b *builder) checkTexts() {
 	}
 }
 
+// maxGrowthRows limits the unused room that doubling the outcomes may add, because that room is not charged.
+const maxGrowthRows = 1 << 14
+
 // appendRow appends the draft's row to the outcomes, unless it is invalid.
 func (b *builder) appendRow() {
 	d := &b.draft
@@ -159,6 +162,9 @@ func (b *builder) appendRow() {
 		b.undecided = append(b.undecided, len(b.outcomes))
 	}
 
+	if len(b.outcomes) == cap(b.outcomes) { // append grows by a quarter, and so copies each large row four times
+		b.outcomes = slices.Grow(b.outcomes, min(len(b.outcomes), maxGrowthRows))
+	}
 	b.outcomes = append(b.outcomes, *out)
 
 	// Account for the row's memory: 2 bytes per code, and 8 per number.

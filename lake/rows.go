@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/space"
@@ -82,10 +83,29 @@ func verdictFields(space *loop.Space, hasMillis, hasKeptBytes bool) ([]field, er
 	return withFactors(fields, space)
 }
 
-// postedFields returns the columns of outcomes, observations or scores: the rows that clients post.
-func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
+// usedColumns returns the built-in columns of a kind of part, except for the optional ones that no row has. Most posts
+// use few, and a column of nulls takes half as long to write and to load as a full one.
+func usedColumns(kind loop.PartKind, posts []loop.PostRows) []loop.OutcomeColumn {
+	return lists.Filter(loop.PostedColumns(kind), func(c loop.OutcomeColumn) bool {
+		if !c.Optional || c.Get == nil {
+			return true
+		}
+		for i := range posts {
+			p := &posts[i]
+			for row := range p.Rows {
+				if p.Rows[row].Kind() != kind || c.Get(&p.Post, &p.Rows[row]).Known {
+					return true
+				}
+			}
+		}
+		return false
+	})
+}
+
+// postedFields returns the columns of outcomes, observations or scores: the rows that clients post. declared are the
+// built-in ones.
+func postedFields(space *loop.Space, kind loop.PartKind, declared []loop.OutcomeColumn) ([]field, error) {
 	var fields, metrics []field
-	declared := loop.PostedColumns(kind)
 	for i := range declared {
 		c := &declared[i]
 		if inputOnly := c.Said; inputOnly {
@@ -335,7 +355,7 @@ func (l *Lake) WriteVerdicts(
 // WriteOutcomes stores a part of outcomes, observations or scores: the posts in order, each with its rows in body
 // order, so a post's first row index is the number of rows before it. Outcomes have loop.OutcomeColumns, the factors,
 // and one column per metric of the space (null if not posted). Observations and scores have loop.ObservationColumns or
-// loop.ScoreColumns, then the factors.
+// loop.ScoreColumns, then the factors. An optional column is omitted if no row has a value.
 func (l *Lake) WriteOutcomes(
 	ctx context.Context, epoch uint64, space *loop.Space, posts []loop.PostRows,
 ) (loop.Object, error) {
@@ -349,8 +369,8 @@ func (l *Lake) WriteOutcomes(
 		}
 	}
 
-	declared := loop.PostedColumns(kind)
-	fields, err := postedFields(space, kind)
+	declared := usedColumns(kind, posts)
+	fields, err := postedFields(space, kind, declared)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write outcomes: %w", err)
 	}

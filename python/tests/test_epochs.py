@@ -71,12 +71,12 @@ def test_a_last_epoch_that_is_larger_than_a_chunk_is_kept_whole(server):
 
 def test_a_frame_has_its_epoch_in_a_column_or_an_argument(server):
     frame = pd.DataFrame([{**row, "epoch": epoch} for epoch in (2, 1) for row in rows(epoch)])
-    with hone.Run(server.url, space="shapes", model="framed@1") as run:
+    with hone.Run(server.url, space="shapes", model="tabled@1") as run:
         run.log_frame(frame, example="example")
         run.log_frame(pd.DataFrame(rows(5)), example="example", epoch=5)
 
-    assert curve(server, "framed") == [(1, 0.1), (2, 0.2), (5, 0.5)]
-    assert outcomes(server, "framed") == (10, 5)
+    assert curve(server, "tabled") == [(1, 0.1), (2, 0.2), (5, 0.5)]
+    assert outcomes(server, "tabled") == (10, 5)
 
 
 def test_a_restarted_job_counts_each_epoch_once(server):
@@ -161,3 +161,12 @@ def test_an_erasure_reaches_the_epochs(server):
     )
 
     assert curve(server, "erased") == [(2, 1)]
+
+
+def test_a_run_for_each_epoch_gets_one_warning(server, monkeypatch, caplog):
+    monkeypatch.setattr("hone._outcomes.run.single_epochs", epochs.SingleEpochs())
+    for epoch in range(3):
+        with hone.Run(server.url, space="shapes", model=f"single@{epoch}") as run:
+            run.log(rows(epoch), epoch=epoch)
+
+    assert caplog.text.count("around the loop over the epochs") == 1

@@ -661,3 +661,16 @@ def test_processes_of_one_parent_find_each_other(monkeypatch: pytest.MonkeyPatch
     assert first.finish(5) == []
     assert sorted(last.finish(7)) == [5, 7]
     assert other.finish(3) == [3]
+
+
+def test_the_batches_of_a_fast_job_are_posted_together_and_in_order(server, monkeypatch):
+    monkeypatch.setattr("hone.posting.LINGER_SECONDS", 300)
+    with hone.Run(server.url, space="shapes", model="merged@1") as run:
+        for i in range(5000):
+            run.log(row(i), eval_set="ab"[i % 2])
+
+    posts = server.client.sql(
+        "SELECT list(example ORDER BY _row) AS examples FROM shapes.outcomes "
+        "WHERE model_line = 'merged' GROUP BY _reference ORDER BY _reference"
+    )
+    assert [post["examples"] for post in posts] == [[f"e{i}" for i in range(first, 5000, 2)] for first in (0, 1)]

@@ -22,6 +22,8 @@ from .errors import HoneError, Mistake, Unavailable, log
 
 LOGGED_REJECTIONS = 3  # rejections that are logged
 IDLE_SECONDS = 2.0  # without a batch to post, after which the rows of epochs are posted, so that curves stay current
+LINGER_SECONDS = 1.0  # for which a batch waits for others, because each post costs the server as much as 1,000 rows
+MAX_MERGED_ROWS = 50_000
 TOO_LARGE = 413  # from the server, or a proxy in front of it
 _CLOSED = HoneError("the run was closed")  # returned by _post in place of a rejection
 
@@ -48,6 +50,10 @@ class Batch:
         """What a message calls one of the rows. Each kind is numbered on its own."""
         return "score" if self.scores else "epoch row" if self.epochs else "row"
 
+    def kind(self) -> tuple[object, ...]:
+        """What the rows of one post must share."""
+        return self.task, self.eval_set, self.row_name
+
     def body(self) -> bytes:
         """The rows as NDJSON."""
         text = io.BytesIO()
@@ -70,6 +76,7 @@ class Posting:
     posted: int
     posted_scores: int
     refused: int
+    _merges_batches = False  # whether a batch waits for later ones, and is posted with them
 
     def __init__(
         self, client: Transport, space: str, model: str, name: str, ranks: Ranks, *, observer: str = ""
@@ -85,6 +92,7 @@ class Posting:
         self._changed = threading.Condition(threading.RLock())
         self._queue: deque[Batch] = deque()
         self._queued_rows = 0  # rows in the queue
+        self._waiting_threads = 0  # those that wait for the queue
         self._replies = 0  # posts that the server has acknowledged or rejected
         self._body_counts: Counter[str] = Counter()  # the number of posted batches, by content digest
         self._process_id = uuid.uuid4().hex
@@ -105,12 +113,40 @@ class Posting:
             with self._changed:
                 while not self._changed.wait_for(lambda: self._queue or self._closed, IDLE_SECONDS):
                     self._on_idle()
+                if self._merges_batches:
+                    self._changed.wait_for(self._must_post, LINGER_SECONDS)
+                    self._merge_first_batches()
                 if self._closed:
                     return
                 batch = self._queue[0]
 
             if not self._post_in_parts(batch):
                 return
+
+    def _must_post(self) -> bool:
+        return self._closed or self._waiting_threads > 0 or self._queued_rows >= MAX_MERGED_ROWS
+
+    def _merge_first_batches(self) -> None:
+        """Extends the first batch by the later ones of its kind, so that their rows keep their order."""
+        if not self._queue or not self._queue[0].rows:
+            return
+
+        first = self._queue.popleft()
+        merged = replace(first, places=list(first.places), rows=list(first.rows))
+        others: deque[Batch] = deque()
+        while self._queue:
+            batch = self._queue[0]
+            is_same_kind = batch.kind() == merged.kind()
+            if is_same_kind and (batch.spooled or len(merged.rows) + len(batch.rows) > MAX_MERGED_ROWS):
+                break
+            self._queue.popleft()
+            if is_same_kind:
+                merged.places.extend(batch.places)
+                merged.rows += batch.rows
+            else:
+                others.append(batch)
+
+        self._queue.extendleft(reversed([merged, *others]))
 
     def _on_idle(self) -> None:
         """Is called, with the lock held, when nothing has been queued for a while."""
@@ -158,9 +194,17 @@ class Posting:
         def has_progress() -> bool:
             return done() or (extend and seen != self._replies)
 
-        seen = self._replies
-        while self._changed.wait_for(has_progress, timeout) and not done():
+        if done():
+            return True
+
+        self._waiting_threads += 1
+        self._changed.notify_all()
+        try:
             seen = self._replies
+            while self._changed.wait_for(has_progress, timeout) and not done():
+                seen = self._replies
+        finally:
+            self._waiting_threads -= 1
         return done()
 
     def _drop_invalid_rows(self, batch: Batch, error: HoneError) -> Batch:

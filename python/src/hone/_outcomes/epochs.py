@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any
 
 from .._utils.spool import Spool
-from ..errors import HoneError, Mistake
+from ..errors import HoneError, Mistake, log
 from .rows import plain
 
 WHOLE_SET = "(whole set)"  # the server's name for the row with the metrics of a whole set
@@ -41,12 +41,43 @@ def names_example(row: Mapping[str, Any]) -> bool:
     return row.get("sample") is not None or not (example is None or (isinstance(example, str) and example == WHOLE_SET))
 
 
+class SingleEpochs:
+    """Notices a job that makes a Run for each epoch, and so declares each epoch a finished model."""
+
+    def __init__(self) -> None:
+        self._last: dict[str, float] = {}  # by model line
+        self._has_warned = False
+
+    def note(self, model: str, lowest: float, highest: float) -> None:
+        """Takes the range of a run's epochs."""
+        line = model.partition("@")[0]
+        previous = self._last.pop(line, math.inf)
+        if lowest != highest:
+            return
+
+        self._last[line] = highest
+        if highest == previous + 1 and not self._has_warned:
+            self._has_warned = True
+            log.warning(
+                "each epoch of %s has a Run of its own, whose seal declares the model finished: "
+                "put one `with hone.Run(...)` around the loop over the epochs",
+                line,
+            )
+
+
+single_epochs = SingleEpochs()
+"""This process's watcher."""
+
+
 @dataclass
 class LastEpoch:
     """The latest results on one task and evaluation set, as rows without their epoch."""
 
     spooled: list[Callable[[], bytes]] = field(default_factory=list)
     """Functions that each read ``ROWS_PER_CHUNK`` rows of examples."""
+    lowest: float = math.inf
+    highest: float = -math.inf
+    """The range of all epochs so far."""
     _epoch: float = -math.inf  # the highest one that has examples
     _lines: list[bytes] = field(default_factory=list)
     _spool: Spool = field(default_factory=Spool)
@@ -54,6 +85,9 @@ class LastEpoch:
     """The epoch and the value of each figure, by label and name."""
 
     def add(self, epoch: float, line: bytes, *, is_example: bool) -> None:
+        if not self.lowest <= epoch <= self.highest:
+            self.lowest = min(self.lowest, epoch)
+            self.highest = max(self.highest, epoch)
         if is_example:
             self._add_example(epoch, line)
         else:

@@ -23,7 +23,7 @@ from .._utils.spool import Spool
 from ..dataset import versions_of
 from ..errors import HoneError, Mistake, Unavailable, log
 from ..posting import Batch, Posting
-from .epochs import ROWS_PER_CHUNK, LastEpoch, epoch_number, names_example, with_epoch
+from .epochs import ROWS_PER_CHUNK, LastEpoch, epoch_number, names_example, single_epochs, with_epoch
 from .frame import epochs_of, lines
 from .model_names import check_version
 from .process_group import Siblings
@@ -35,6 +35,7 @@ __all__ = ["Run"]
 
 FLUSH_TIMEOUT = 10.0  # seconds to flush a run that was never closed, and the least patience when sealing
 MAX_OPEN_BATCHES = 16  # batches filled at once, one per task and evaluation set
+DEFAULT_BATCH = 1_000
 TABLE_ROWS_PER_POST = 10_000
 SCORES_PER_POST = 50_000  # many, because the server looks their samples up in one scan
 
@@ -72,12 +73,13 @@ class Run(Posting):
     more seconds, and does not seal.
 
     **It never interrupts training.** :meth:`log` does not raise and does not wait for the server. A background thread
-    posts batches of ``batch`` rows, and retries with jittered exponential backoff while no server responds. At most
-    ``queue`` rows are buffered. When the queue is full, ``log`` applies backpressure. After ``block`` seconds without
-    an acknowledged post it warns once (on the logger ``hone``), and from then on drops overflowing rows immediately and
-    counts them in :attr:`dropped`. A row that the server rejects affects no other row; the first rejections are logged
-    with their position, column and remedy. Dropped and rejected rows raise a :class:`HoneError` only in :meth:`seal`
-    and :meth:`close`; it gives the row count with which the rest can be sealed.
+    posts batches of ``batch`` rows, by default 1,000 or, unless the ``run`` is named, those of one second. It retries
+    with jittered exponential backoff while no server responds. At most ``queue`` rows are buffered. When the queue is
+    full, ``log`` applies backpressure. After ``block`` seconds without an acknowledged post it warns once (on the
+    logger ``hone``), and from then on drops overflowing rows immediately and counts them in :attr:`dropped`. A row that
+    the server rejects affects no other row; the first rejections are logged with their position, column and remedy.
+    Dropped and rejected rows raise a :class:`HoneError` only in :meth:`seal` and :meth:`close`; it gives the row count
+    with which the rest can be sealed.
 
     **Every example counts once.** A job may be killed at any row, restarted, and log its examples again: in any order,
     in batches of any size, and even from a retrained model, provided that it is meant as the same version. Duplicates
@@ -122,7 +124,7 @@ class Run(Posting):
         task: str | None = None,
         eval_set: str | None = None,
         run: str | None = None,
-        batch: int = 1_000,
+        batch: int | None = None,
         queue: int = 100_000,
         block: float = 5.0,
         client: Transport | None = None,
@@ -134,6 +136,8 @@ class Run(Posting):
         captured_by: str | None = None,
     ) -> None:
         check_version(model)
+        merges_batches = batch is None and not run  # a named run must repeat the batches of an earlier process
+        batch = DEFAULT_BATCH if batch is None else batch
         if batch < 1 or queue < batch:
             raise ValueError(f"batch={batch} and queue={queue} are invalid: the queue must fit at least one batch")
 
@@ -167,6 +171,7 @@ class Run(Posting):
 
         # Buffering.
         self._batch_size = batch
+        self._merges_batches = merges_batches
         self._queue_limit = queue
         self._block_timeout = block
         self._open_batches: dict[BatchKey, Batch] = {}  # the oldest first
@@ -485,6 +490,9 @@ class Run(Posting):
     def _log_last_epochs(self) -> None:
         """Logs the last epoch of each set as the finished model's outcomes, unless the set has others."""
         with self._changed:
+            sets = self._last_epochs.values()
+            single_epochs.note(self.model, min(last.lowest for last in sets), max(last.highest for last in sets))
+
             for key, last in self._last_epochs.items():
                 if key in self._logged_sets:
                     continue
