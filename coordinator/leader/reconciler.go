@@ -164,9 +164,11 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	nothingToPublish := len(Unpublished(s, c.name, &round)) == 0
 	isComplete := campaign.Total.Pending == 0 && !dedup.Due()
 	if nothingToPublish && !steered.Withheld && (isComplete || Published(s, c.name, &round)) {
-		if next := c.towardsNextRound(s, step, models, now); next.Action != Wait {
+		next := c.towardsNextRound(s, step, models, now)
+		if next.Action != Wait {
 			return next
 		}
+		step.Until = next.Until
 	}
 	return c.towardsPublishing(s, step, now)
 }
