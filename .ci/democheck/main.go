@@ -40,6 +40,13 @@ type result struct {
 		ManifestSHA256 string `json:"manifest_sha256"`
 		Samples        uint64 `json:"samples"`
 	} `json:"dataset"`
+	Failover struct {
+		Killed    string  `json:"killed"`
+		Leader    string  `json:"leader"`
+		Round     int     `json:"round"`
+		Committed uint64  `json:"committed"`
+		Seconds   float64 `json:"seconds"`
+	} `json:"failover"`
 	ElapsedSeconds float64 `json:"elapsed_seconds"`
 }
 
@@ -83,6 +90,7 @@ func check(in io.Reader) error {
 		}
 	}
 	require(r.Rounds > 0, "no rounds")
+	require(r.Failover.Leader != "" && r.Failover.Leader != r.Failover.Killed, "no other node took over")
 	require(s.QuotaExact, "quota_exact is false")
 	require(s.DuplicateIndices == 0, "%d indices were committed twice", s.DuplicateIndices)
 	require(s.Requested > 0 && s.Committed+s.Abandoned == s.Requested,

@@ -2,16 +2,21 @@ package campaigncmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
+	"hone/api/waitreason"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/wait"
+	"hone/loop"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
@@ -107,11 +112,33 @@ func namedRound(ctx context.Context, cmd *cli.Command) (api.Round, error) {
 	if err != nil {
 		return api.Round{}, err
 	}
-	r, err := cmdutil.NewClient(cmd).Round(ctx, campaign, n, 0) // 0: do not wait for its publication
+	client := cmdutil.NewClient(cmd)
+	r, err := client.Round(ctx, campaign, n, 0) // 0: do not wait for its publication
+	if errors.Is(err, loop.ErrNotFound) && awaitDecision(ctx, client, campaign, n) {
+		r, err = client.Round(ctx, campaign, n, 0)
+	}
 	if err == nil && r.Decision == nil {
 		err = fmt.Errorf("the server sent round %d of %s without its decision", n, campaign)
 	}
 	return r, err
+}
+
+// awaitDecision waits for a round that the leader is deciding, as it is right after a seal or an extension. It reports
+// whether the round then exists.
+func awaitDecision(ctx context.Context, client *api.Client, campaign string, n int) bool {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+
+	for {
+		c, err := client.Campaign(ctx, campaign)
+		if err != nil || c.Round >= n {
+			return err == nil
+		}
+		isDeciding := c.Round == n-1 && (c.Waiting == waitreason.FirstRound || c.Waiting == waitreason.Evidence(c.Round))
+		if !isDeciding || !wait.Sleep(ctx, 100*time.Millisecond) {
+			return false
+		}
+	}
 }
 
 func writeRounds(w io.Writer, rounds []api.Round) {

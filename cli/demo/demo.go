@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -14,13 +15,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
-	"hone/api/author"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/internal/wait"
-	"hone/server"
 	"hone/spec/usage"
 )
 
@@ -28,47 +27,56 @@ import (
 func Command() *cli.Command {
 	return &cli.Command{
 		Name:  "demo",
-		Usage: "run a local demo; with --nightly, of three weeks of nights",
-		Description: `Start with --nightly, which plays a project through hone night. The simulated photographs change twice,
-and one training is faulty. The demo prints the alerts, compares the model in production with that of
-the launch, and leaves the web UI open until Ctrl-C, unless --output is json or yaml.
+		Usage: "run the whole service on this machine, with simulated data",
+		Description: `Starts three coordinators, two workers and two training jobs. One job's campaign follows its model's
+failures; the other's samples uniformly, with the same budget. During the third round, the demo kills
+the leader. It ends with the counts of the samples, and with a query and a change of the policy to try.
 
-Without it, the demo is of rare failures. It starts a server, two workers and two training jobs on this
-machine. One job's campaign targets its model's failures (strategy hone); the other's samples uniformly
-(the control). Both have the same budget.
+With --nightly, it plays a project through three weeks of hone night instead. The simulated photographs
+change twice, and one training is faulty. The demo prints the alerts, and compares the model in
+production with that of the launch.
+
+The service and its web UI stay up until Ctrl-C, unless --output is json or yaml.
 
 Examples:
-   hone demo --nightly
    hone demo
+   hone demo --nightly
    hone demo --quick --output json
-   hone demo --keep --data ./my-demo`,
+   hone demo --keep=false --data ./my-demo`,
 		Flags: []cli.Flag{
 			flags.Bool("nightly", "play three weeks of a nightly loop in a simulated deployment that changes"),
 			flags.Bool("quick", "run fewer rounds with less training"),
 			&cli.Uint64Flag{Name: "seed", Value: 10, Usage: "use `N` as the random seed"},
 			flags.StringWithDefault("world", "planted",
 				"the simulated `WORLD`: planted, or null (without the misleading slices)"),
-			flags.Bool("keep", "keep the server running after the demo, until Ctrl-C"),
+			&cli.BoolFlag{
+				Name:        "keep",
+				Usage:       "keep the service running after the demo, until Ctrl-C",
+				DefaultText: "true, unless --output is json or yaml",
+			},
 			flags.OptionalString("data", "store all data in `DIR`, which must not exist", "a new temporary directory"),
 			flags.Int("workers", 2, "number of workers to start"),
-			flags.Bool("verbose", "log progress as well as problems"),
+			flags.Bool("verbose", "log the workers' progress as well as their problems"),
 		},
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			if os.Getenv(scriptVariable) != "" {
 				return runScript(ctx, cmd.Args().Slice())
+			}
+			if os.Getenv(nodeVariable) != "" {
+				return runNode(ctx, cmd.Args().Slice())
 			}
 			if cmd.NArg() > 0 {
 				return usage.Errorf("demo takes no arguments, got %q", cmd.Args().First())
 			}
 
 			d := &demo{
-				seed:    cmd.Uint64("seed"),
-				keep:    cmd.Bool("keep"),
-				dir:     cmd.String("data"),
-				workers: cmd.Int("workers"),
-				size:    fullSize,
-				started: time.Now(),
-				logger:  worker.Logger(cmd),
+				seed:         cmd.Uint64("seed"),
+				coordinators: 3,
+				dir:          cmd.String("data"),
+				workers:      cmd.Int("workers"),
+				size:         fullSize,
+				started:      time.Now(),
+				logger:       worker.Logger(cmd),
 			}
 
 			switch cmd.String("world") {
@@ -89,12 +97,13 @@ Examples:
 			// Machine-readable output must be alone on stdout.
 			machineReadable := cmd.String("output") != cmdutil.OutputTable
 			d.screen = newScreen(cmd.Writer, cmd.ErrWriter, machineReadable, d.size)
+			d.keep = cmd.Bool("keep") || (!machineReadable && !cmd.IsSet("keep"))
 
 			if cmd.Bool("nightly") {
 				if d.world.Null {
 					return usage.Errorf("--nightly has a world of its own: omit --world")
 				}
-				d.keep = d.keep || !machineReadable
+				d.coordinators = 1
 				d.calendar = &fullCalendar
 				if cmd.Bool("quick") {
 					d.calendar = &quickCalendar
@@ -160,46 +169,42 @@ const (
 
 // demo is one run of the demo.
 type demo struct {
-	size        Size
-	calendar    *calendar // nil without --nightly
-	seed        uint64
-	world       shapes.World
-	keep        bool
-	dir         string
-	workers     int
-	started     time.Time
-	logger      *slog.Logger
-	screen      *screen
-	printResult func(any) error // prints the result as JSON or YAML, if --output asks for that
+	size         Size
+	calendar     *calendar // nil without --nightly
+	seed         uint64
+	world        shapes.World
+	keep         bool
+	dir          string
+	coordinators int
+	workers      int
+	started      time.Time
+	logger       *slog.Logger
+	screen       *screen
+	printResult  func(any) error // prints the result as JSON or YAML, if --output asks for that
 
-	url    string
-	client *api.Client
+	cluster  *cluster
+	client   *api.Client
+	failover Failover
 }
 
-// run starts the server, the workers and the training jobs, and stops them in reverse order.
+// run starts the coordinators, the workers and the training jobs, and stops them in reverse order.
 func (d *demo) run(ctx context.Context) error {
 	if err := d.makeDir(); err != nil {
 		return err
 	}
+	executable, err := ownExecutable()
+	if err != nil {
+		return err
+	}
 
-	// The server does not stop with ctx: it must outlive the workers and jobs, and stopService ends it after them.
-	serviceCtx, stopService := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopService()
+	d.cluster = newCluster(executable, d.dir, d.coordinators)
+	err = d.cluster.start(ctx)
+	if err == nil {
+		d.client = d.cluster.client
+		err = d.useCluster(ctx)
+	}
 
-	group, serverCtx := errgroup.WithContext(serviceCtx)
-	ready := make(chan string, 1)
-	group.Go(func() error {
-		return server.Run(serverCtx, server.Options{
-			Dir:    filepath.Join(d.dir, "server"),
-			Listen: "127.0.0.1:0",
-			Logger: d.logger,
-			Ready:  func(url string) { ready <- url },
-		})
-	})
-
-	err := d.useServer(ctx, serverCtx, ready)
-	stopService()
-	err = errors.Join(err, group.Wait())
+	err = errors.Join(err, d.cluster.stop())
 	d.screen.close()
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -207,25 +212,19 @@ func (d *demo) run(ctx context.Context) error {
 	return err
 }
 
-// useServer waits for the server's URL on ready, starts the workers, runs the campaigns, and stops the workers.
-// serverCtx ends if the server stops.
-func (d *demo) useServer(ctx, serverCtx context.Context, ready <-chan string) error {
-	select {
-	case d.url = <-ready:
-	case <-serverCtx.Done():
-		return nil // the caller gets the server's error from its group
-	case <-ctx.Done():
-		return ctx.Err()
+// ownExecutable returns this program's path. It keeps the name of a link, which may matter to the program.
+func ownExecutable() (string, error) {
+	path, err := exec.LookPath(os.Args[0])
+	if err != nil {
+		return "", err
 	}
+	return filepath.Abs(path)
+}
 
-	d.client = api.New(d.url)
-	author.Set(d.client, author.Default())
-
-	// Workers and jobs stop when ctx ends or the server stops.
-	workCtx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	unregister := context.AfterFunc(serverCtx, func() { stop(errors.New("the service has stopped")) })
-	defer unregister()
+// useCluster starts the workers, plays the demo, and stops the workers.
+func (d *demo) useCluster(ctx context.Context) error {
+	workCtx, stop := context.WithCancel(ctx)
+	defer stop()
 
 	fleet, fleetCtx := errgroup.WithContext(workCtx)
 	for i := range d.workers {
@@ -242,12 +241,18 @@ func (d *demo) useServer(ctx, serverCtx context.Context, ready <-chan string) er
 		play = d.playNights
 	}
 	err := play(fleetCtx)
-	if err == nil && d.keep {
+	isFinished := err == nil
+	if isFinished && d.keep {
 		d.screen.announceKeep(d)
 		<-ctx.Done()
 	}
-	stop(nil)
-	return errors.Join(err, fleet.Wait())
+
+	stop()
+	err = errors.Join(err, fleet.Wait())
+	if isFinished {
+		err = errors.Join(err, d.cluster.shrink(ctx))
+	}
+	return err
 }
 
 // makeDir creates the data directory: that of --data, or a temporary one.
@@ -280,6 +285,13 @@ func (d *demo) runCampaigns(ctx context.Context) (*Result, error) {
 	arms := []string{ArmLoop, ArmUniform}
 	scores := make([][]shapes.Score, len(arms))
 	jobs, workCtx := errgroup.WithContext(ctx)
+	progress := func(p shapes.Progress) {
+		if p.Campaign == ArmLoop && p.Phase == shapes.PhaseWait && p.Round == min(failoverRound, d.size.Rounds) {
+			jobs.Go(func() error { return d.failOver(workCtx, p.Round) })
+		}
+		d.progress(workCtx, p)
+	}
+
 	for i, arm := range arms {
 		jobs.Go(func() (err error) {
 			scores[i], err = shapes.RunTrainer(workCtx, shapes.TrainerOptions{
@@ -290,7 +302,7 @@ func (d *demo) runCampaigns(ctx context.Context) (*Result, error) {
 				Rounds:    d.size.Rounds,
 				Seed:      d.seed,
 				Learner:   d.size.Learner,
-				Progress:  func(p shapes.Progress) { d.progress(workCtx, p) },
+				Progress:  progress,
 			})
 			return err
 		})
@@ -361,11 +373,11 @@ func (d *demo) compare(ctx context.Context) error {
 		return err
 	}
 
-	d.screen.result(d, result)
+	d.screen.result(result)
 	page, err := demoReport(ctx, d.client, d.dir)
 	if err != nil {
 		return err
 	}
-	d.screen.report(page)
+	d.screen.nextSteps(d, page)
 	return d.printResult(result)
 }

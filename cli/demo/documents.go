@@ -15,6 +15,9 @@ import (
 // The templates of the demo's documents. The demo compares two campaigns, its arms, of which one uses the strategy hone
 // and the other uniform. A third campaign, the exam, generates the evaluation samples that measure both.
 
+// loopPolicy is the name of the policy of ArmLoop.
+const loopPolicy = "shapes-hone"
+
 const policyDocument = `# The demo's {{.Name}} policy: every setting it does not name has its default.
 name: shapes-{{.Name}}
 strategy: {{.Name}}
@@ -102,7 +105,7 @@ func (d *demo) submit(ctx context.Context) error {
 			"Rounds":  d.size.Rounds,
 		})
 	}
-	if err := createArm(ArmLoop, "shapes-hone"); err != nil {
+	if err := createArm(ArmLoop, loopPolicy); err != nil {
 		return err
 	}
 	return createArm(ArmUniform, "shapes-uniform")

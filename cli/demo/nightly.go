@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -37,18 +36,19 @@ const (
 type nightlyDemo struct {
 	*demo
 
-	executable, project string
-	world               *deployment
-	story               *story
+	executable, url, project string
+	world                    *deployment
+	story                    *story
 	// launched is the first model in production.
 	launched *shapes.Learner
 }
 
 // playNights runs the nightly demo, and prints its story and its result.
 func (d *demo) playNights(ctx context.Context) (err error) {
-	n := &nightlyDemo{demo: d, project: filepath.Join(d.dir, "project")}
+	n := &nightlyDemo{demo: d, executable: d.cluster.executable, url: d.cluster.webURL()}
+	n.project = filepath.Join(d.dir, "project")
 	n.story = &story{out: d.screen.out, client: d.client, calendar: d.calendar}
-	n.story.result = nightlyResult{Nights: d.calendar.Nights, URL: d.url + "/loops/parts-nightly"}
+	n.story.result = nightlyResult{Nights: d.calendar.Nights, URL: n.url + "/loops/parts-nightly"}
 	n.story.intro(n)
 
 	if err := n.runExperiment(ctx); err != nil {
@@ -60,7 +60,7 @@ func (d *demo) playNights(ctx context.Context) (err error) {
 		}
 	}
 
-	n.story.result.Elapsed = d.elapsedSeconds()
+	n.story.result.Elapsed = secondsSince(d.started)
 	fmt.Fprintf(n.story.out, "\nThe %d nights have asked for %d labels, besides the audit.\n", d.calendar.Nights, n.story.result.Labels)
 	fmt.Fprintf(n.story.out, "The model in production, and every night: %s\n", n.story.result.URL)
 	return d.printResult(n.story.result)
@@ -68,13 +68,6 @@ func (d *demo) playNights(ctx context.Context) (err error) {
 
 // runExperiment writes the project, and runs it. The nights begin with its samples.
 func (n *nightlyDemo) runExperiment(ctx context.Context) (err error) {
-	n.executable, err = exec.LookPath(os.Args[0]) // the program's name may be that of a link, and matter
-	if err == nil {
-		n.executable, err = filepath.Abs(n.executable)
-	}
-	if err != nil {
-		return err
-	}
 	n.world, err = newDeployment(n.calendar, n.seed)
 	if err != nil {
 		return err

@@ -17,12 +17,13 @@ import (
 // Result is the demo's last line with --output json. The demo compares two campaigns, its arms: Loop, which Hone
 // steers, and Uniform, the control.
 type Result struct {
-	Rounds  int         `json:"rounds"`
-	Samples demoSamples `json:"samples"`
-	Loop    Arm         `json:"loop"`
-	Uniform Arm         `json:"uniform"`
-	Dataset demoDataset `json:"dataset"`
-	Elapsed float64     `json:"elapsed_seconds"`
+	Rounds   int         `json:"rounds"`
+	Samples  demoSamples `json:"samples"`
+	Loop     Arm         `json:"loop"`
+	Uniform  Arm         `json:"uniform"`
+	Dataset  demoDataset `json:"dataset"`
+	Failover Failover    `json:"failover"`
+	Elapsed  float64     `json:"elapsed_seconds"`
 }
 
 // demoSamples counts the training samples of both arms. An index is the place of one requested sample within its round
@@ -61,7 +62,7 @@ const worstGoal = .35
 // result fetches the results of both arms, and checks the server's counts against the manifests. hone and uniform have
 // the scores of each arm's model, by round.
 func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Result, error) {
-	r := &Result{Rounds: d.size.Rounds, Samples: demoSamples{QuotaExact: true}}
+	r := &Result{Rounds: d.size.Rounds, Samples: demoSamples{QuotaExact: true}, Failover: d.failover}
 	arms := []struct {
 		name   string
 		scores []shapes.Score // by round
@@ -116,12 +117,13 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 		Manifest: version.Manifest,
 		Samples:  version.Samples,
 	}
-	r.Elapsed = d.elapsedSeconds()
+	r.Elapsed = secondsSince(d.started)
 	return r, nil
 }
 
-func (d *demo) elapsedSeconds() float64 {
-	return float64(time.Since(d.started).Round(100*time.Millisecond)) / float64(time.Second)
+// secondsSince returns the elapsed time, to a tenth of a second.
+func secondsSince(start time.Time) float64 {
+	return float64(time.Since(start).Round(100*time.Millisecond)) / float64(time.Second)
 }
 
 // countManifest returns the number of rows and of distinct indices in an arm's last manifest.

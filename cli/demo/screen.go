@@ -2,12 +2,14 @@ package demo
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
-	"os"
+	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
@@ -26,15 +28,14 @@ import (
 // The demo compares two arms, each a campaign with a model of its own: ArmLoop targets the model's failures, and
 // ArmUniform, the control, does not.
 type screen struct {
-	mu          sync.Mutex
-	out         io.Writer // the destination of text: bars, which prints it above the bars, or else file
-	file        io.Writer // the underlying writer, used when there are no bars
-	size        Size
-	bars        *mpb.Progress // nil without a terminal
-	sampleBar   *mpb.Bar
-	arms        map[string]*mpb.Bar        // by campaign name
-	progress    map[string]shapes.Progress // the latest report of each arm's training job
-	lastPrinted time.Time
+	mu        sync.Mutex
+	out       io.Writer // the destination of text: bars, which prints it above the bars, or else file
+	file      io.Writer // the underlying writer, used when there are no bars
+	size      Size
+	bars      *mpb.Progress // nil without a terminal
+	sampleBar *mpb.Bar
+	arms      map[string]*mpb.Bar        // by campaign name
+	progress  map[string]shapes.Progress // the latest report of each arm's training job
 }
 
 func newScreen(stdout, stderr io.Writer, machineReadable bool, size Size) *screen {
@@ -49,10 +50,12 @@ func newScreen(stdout, stderr io.Writer, machineReadable bool, size Size) *scree
 
 // intro prints the introduction and creates the bars.
 func (s *screen) intro(d *demo) {
-	fmt.Fprintf(s.out, "Hone runs on %s with %d workers; its data is in %s.\n", d.url, d.workers, d.dir)
-	fmt.Fprintf(s.out, "Watch the loop in a browser: %s/campaigns/%s\n\n", d.url, ArmLoop)
-	fmt.Fprintf(s.out, "Two models learn to name a part's shape from %s images each, in %d rounds. Both train alike;\n"+
-		"only their training data differs: %q targets the failures, %q does not.\n\n",
+	url := d.cluster.webURL()
+	fmt.Fprintf(s.out, "Hone runs on %s with %d coordinators and %d workers; its data is in %s.\n",
+		url, d.coordinators, d.workers, d.dir)
+	fmt.Fprintf(s.out, "Watch the loop in a browser: %s/campaigns/%s\n\n", url, ArmLoop)
+	cmdutil.Paragraphf(s.out, "", "Two training jobs learn to name a part's shape from %s simulated images each, in %d rounds. "+
+		"After each round, they post their results. The next round of %q follows its model's failures; that of %q does not.",
 		humanize.Thousands(s.size.Rounds*s.size.Samples), s.size.Rounds, ArmLoop, ArmUniform)
 	if !cmdutil.IsTerminal(s.out) {
 		return
@@ -115,17 +118,10 @@ func (s *screen) phase(p shapes.Progress) {
 
 	if bar != nil {
 		bar.SetCurrent(int64((p.Round-1)*phases + phaseSteps[p.Phase]))
-		return
-	}
-
-	// Without bars, print a line for each round of the control. screen.round shows those of the other arm.
-	if p.Phase == shapes.PhaseDone && p.Campaign != ArmLoop && p.Score != nil {
-		fmt.Fprintf(s.out, "%s, round %d: %s samples, mean %.3f, worst slice %.3f\n",
-			p.Campaign, p.Round, humanize.Thousands(p.Samples), p.Score.Mean, p.Score.Worst())
 	}
 }
 
-// samples shows the number of committed samples across all campaigns.
+// samples shows the number of committed samples across all campaigns, on a terminal.
 func (s *screen) samples(committed, requested uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,52 +129,39 @@ func (s *screen) samples(committed, requested uint64) {
 	if s.sampleBar != nil {
 		s.sampleBar.SetTotal(int64(requested), false)
 		s.sampleBar.SetCurrent(int64(committed))
-		return
-	}
-	if s.bars == nil && time.Since(s.lastPrinted) >= cmdutil.PlainProgressInterval {
-		s.lastPrinted = time.Now()
-		fmt.Fprintf(s.out, "%s of %s samples generated\n", humanize.Thousands(committed), humanize.Thousands(requested))
 	}
 }
 
-// topBoosts is how many boosts are shown after a round.
-const topBoosts = 4
-
-// round shows a finished round and the reasons for its boosts.
+// round shows a finished round of ArmLoop: the slice that got the most samples, and the results of the model.
 func (s *screen) round(p shapes.Progress, d *api.Decision) {
-	var mean, worst string
-	if p.Score != nil {
-		mean = fmt.Sprintf("%.3f", p.Score.Mean)
-		worst = fmt.Sprintf("%.3f", p.Score.Worst())
-	}
-	failed := fmt.Sprintf("%d of %d", p.Failures, p.Evaluated)
-	row := cmdutil.Row(p.Round, humanize.Thousands(p.Samples), mean, worst, failed)
+	boosts := lists.Filter(d.Components, func(c api.Component) bool {
+		return c.Domain == sample.Train.String() && c.Reason != nil && c.Reason.Failures > 0
+	})
 
 	var b lineBuffer
-	fmt.Fprintln(&b)
-	cmdutil.WriteTable(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "FAILED WHEN UNSEEN"},
-		[][]string{row})
-
-	boosts := lists.Filter(d.Components, func(c api.Component) bool {
-		return c.Domain == sample.Train.String() && c.Reason != nil
-	})
-	for _, c := range lists.Head(boosts, topBoosts) {
-		cmdutil.Paragraph(&b, "   ", c.Reason.Sentence)
-	}
-
-	omitted := len(boosts) - topBoosts
-	switch {
-	case len(boosts) == 0:
-		fmt.Fprintln(&b,
-			"   No slice was boosted: there was no evidence yet, or no slice fails significantly more often.")
-	case omitted > 0:
-		fmt.Fprintf(&b, "   and %d more: %s round explain %s %d\n", omitted, selfCommand(), ArmLoop, p.Round)
+	fmt.Fprintf(&b, "\nRound %d: the job posts %s results. Its accuracy is %s, and %s on its worst slice.\n",
+		p.Round, humanize.Thousands(p.Evaluated), humanize.Percent(p.Score.Mean), humanize.Percent(p.Score.Worst()))
+	if len(boosts) > 0 {
+		largest := slices.MaxFunc(boosts, func(x, y api.Component) int { return cmp.Compare(x.Quota, y.Quota) })
+		cmdutil.Paragraph(&b, "   ", largest.Reason.Sentence)
 	}
 	b.flush(s.out)
 }
 
-// result shows how the arms compare, the accounting, and what to try next.
-func (s *screen) result(d *demo, r *Result) {
+// killed announces that the demo has killed the leader.
+func (s *screen) killed(f *Failover) {
+	fmt.Fprintf(s.out, "\nThe demo KILLS the leader, %s, with %s of round %d's %s samples committed.\n",
+		f.Killed, humanize.Thousands(f.Committed), f.Round, humanize.Thousands(s.size.Samples))
+}
+
+// elected announces the new leader.
+func (s *screen) elected(f *Failover) {
+	fmt.Fprintf(s.out, "%s leads after %.1f s, and the workers and jobs go on. The demo restarts %s.\n",
+		f.Leader, f.Seconds, f.Killed)
+}
+
+// result shows how the arms compare, and the accounting.
+func (s *screen) result(r *Result) {
 	s.close()
 	var b lineBuffer
 	row := func(name string, a Arm) []string {
@@ -214,45 +197,51 @@ func (s *screen) result(d *demo, r *Result) {
 
 	fmt.Fprintf(&b, "Dataset %s: %s samples, manifest %s. It took %.0f s.\n",
 		r.Dataset.Version, humanize.Thousands(r.Dataset.Samples), r.Dataset.Manifest, r.Elapsed)
-
-	// The suggested commands need a server: the demo's own with --keep, or else a new one on the default address.
-	hone := selfCommand()
-	serverFlag := ""
-	if d.keep {
-		serverFlag = " --server " + d.url
-		fmt.Fprintf(&b, "\nThe data is in %s. Explore it:\n", d.dir)
-	} else {
-		fmt.Fprintf(&b,
-			"\nThe data is in %s. Restart the server, and explore it from another terminal:\n   %s serve --data %s/server\n",
-			d.dir, hone, d.dir)
-	}
-
-	fmt.Fprintf(&b, "   %s round explain%s %s %d\n", hone, serverFlag, ArmLoop, min(3, d.size.Rounds))
-	fmt.Fprintf(&b,
-		"   %s sql%s \"select light, background, count(*) n, avg(correct::int) accuracy from shapes.outcomes where model_line = '%s' group by all order by accuracy limit 10\"\n",
-		hone, serverFlag, ArmLoop)
-	fmt.Fprintf(&b, "   %s dataset impact%s %s@%d %s\n", hone, serverFlag, ArmUniform, d.size.Rounds, r.Dataset.Version)
-	fmt.Fprintf(&b, "   %s dataset verify%s %s\n", hone, serverFlag, r.Dataset.Version)
 	b.flush(s.out)
 }
 
-// selfCommand returns the command that runs this program, for use in suggested commands.
-func selfCommand() string {
-	path, err := os.Executable()
-	if err == nil && strings.Contains(path, "go-build") { // `go run` leaves no binary behind
-		return "go run -tags duckdb_arrow ./cmd/hone"
+// nextSteps prints the path of the HTML report, and commands to try.
+func (s *screen) nextSteps(d *demo, report string) {
+	var b lineBuffer
+	hone := selfCommand(d.cluster.executable)
+	fmt.Fprintf(&b, "HTML report: %s\n\n", report)
+	if d.keep {
+		fmt.Fprintf(&b, "Try this in another terminal:\n   export HONE_SERVER=%s\n", d.cluster.servers())
+	} else {
+		fmt.Fprintf(&b, "Start a server on the demo's data, and try this in another terminal:\n   %s serve --data %s\n",
+			hone, humanize.ShellQuote(d.cluster.nodes[0].dir))
 	}
-	return "hone"
+
+	query := queries.Text("weakestConditions", "shapes", "light, background", ArmLoop, strconv.Itoa(s.size.Rounds))
+	fmt.Fprintf(&b, "\nQuery the conditions under which the last model fails:\n   %s sql \"%s\"\n",
+		hone, strings.Join(strings.Fields(query), " "))
+
+	fmt.Fprintf(&b, "\nChange the policy, and see the next round follow it:\n")
+	for _, arguments := range []string{
+		fmt.Sprintf("policy pin %s --where light=low --share 30%% --reason 'a night shift'", loopPolicy),
+		fmt.Sprintf("campaign policy %s %s --reason 'a night shift'", ArmLoop, loopPolicy),
+		fmt.Sprintf("campaign extend %s --rounds +1 --samples +%d", ArmLoop, s.size.Samples),
+		fmt.Sprintf("round explain %s %d", ArmLoop, s.size.Rounds+1),
+	} {
+		fmt.Fprintf(&b, "   %s %s\n", hone, arguments)
+	}
+	b.flush(s.out)
 }
 
-// report prints the path of the HTML report.
-func (s *screen) report(path string) {
-	fmt.Fprintf(s.out, "\nHTML report: %s\n", path)
+// selfCommand returns the command that runs this program in another terminal.
+func selfCommand(executable string) string {
+	if strings.Contains(executable, "go-build") { // `go run` leaves no binary behind
+		return "go run -tags duckdb_arrow ./cmd/hone"
+	}
+	if found, _ := exec.LookPath("hone"); found == executable {
+		return "hone"
+	}
+	return humanize.ShellQuote(executable)
 }
 
 // announceKeep announces that the server keeps running.
 func (s *screen) announceKeep(d *demo) {
-	fmt.Fprintf(s.out, "\nThe service stays up on %s until Ctrl-C.\n", d.url)
+	fmt.Fprintf(s.out, "\nThe service stays up on %s until Ctrl-C.\n", d.cluster.webURL())
 }
 
 // close stops the bars. Later output appears below them.

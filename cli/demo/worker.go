@@ -15,7 +15,7 @@ func (d *demo) newAgent(name string) (*gpuworker.Agent, error) {
 	}
 
 	return gpuworker.NewAgent(gpuworker.AgentOptions{
-		Server:     d.url,
+		Server:     d.cluster.servers(),
 		Name:       name,
 		Slots:      1,
 		Type:       "cpu",

@@ -164,7 +164,7 @@ func TestDemoInterrupted(t *testing.T) {
 	long.Medium(t)
 
 	t.Parallel()
-	for _, when := range []string{"", "Hone runs on", "samples generated", "LOOP ROUND", "uniform, round 1"} {
+	for _, when := range []string{"", "Hone runs on", "Round 1", "KILLS", "leads after", "stays up"} {
 		t.Run(strings.Trim("after "+when, " "), func(t *testing.T) {
 			t.Parallel()
 			if when == "" && signal.Ignored(os.Interrupt) {
@@ -211,6 +211,30 @@ func TestDemoInterrupted(t *testing.T) {
 	}
 }
 
+// The commands that the demo suggests work as they are printed, even if they are pasted together.
+func TestDemoSuggestions(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+
+	var script []string
+	isUp := make(chan struct{})
+	cmd := tinyDemoCommand(t, "--data", filepath.Join(t.TempDir(), "demo"))
+	launch(t, t.ArtifactDir(), "demo", cmd, func(line string) {
+		if strings.HasPrefix(line, "   export ") || (script != nil && strings.HasPrefix(line, "   ")) {
+			script = append(script, line)
+		}
+		if strings.Contains(line, "stays up") {
+			close(isUp)
+		}
+	})
+	await.Receive(t, isUp)
+
+	output, err := exec.CommandContext(t.Context(), "/bin/sh", "-ec", strings.Join(script, "\n")).CombinedOutput()
+	if err != nil || !bytes.Contains(output, []byte("accuracy")) || !bytes.Contains(output, []byte("light=low: 30.0% of the mixture")) {
+		t.Errorf("%v:\n%s\n%s", err, strings.Join(script, "\n"), output)
+	}
+}
+
 // The small demo from end to end, as a script sees it: the last line of stdout
 // is one object, and nothing else is on stdout. Another one beside it, with more
 // workers, decides from the same evidence and publishes the same manifests (I4):
@@ -238,6 +262,9 @@ func TestDemoQuick(t *testing.T) {
 	if s := r.Samples; r.Rounds != tinyDemo.Rounds || !s.QuotaExact || s.Requested != wanted || s.Committed != wanted || s.Abandoned != 0 ||
 		s.DuplicateIndices != 0 || s.Replaced == 0 || s.Rejected < s.Replaced {
 		t.Errorf("the accounting: %s", text)
+	}
+	if f := r.Failover; f.Killed == "" || f.Leader == "" || f.Leader == f.Killed {
+		t.Errorf("the failover: %s", text)
 	}
 	if r.Dataset.Version != fmt.Sprintf("loop@%d", tinyDemo.Rounds) || uint64(r.Dataset.Samples) != wanted/2 || r.Dataset.Manifest.IsZero() {
 		t.Errorf("the dataset: %s", text)

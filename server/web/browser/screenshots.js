@@ -130,7 +130,7 @@ async function fleet() {
 // demo is hone demo after its last round.
 async function demo() {
   const cluster = new Cluster();
-  const process = cluster.spawn(["demo", "--keep", "--data", "demo"]);
+  const process = cluster.spawn(["demo", "--data", "demo"]);
   cluster.nodes.push({ url: (await process.prints(/Hone runs on (\S+)/))[1], process });
   await until("the demo writes its report", () => existsSync(join(cluster.dir, "demo", "report.html")), 900_000);
   return cluster;
