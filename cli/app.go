@@ -43,24 +43,25 @@ const newcomerGroups = 3
 func CommandGroups() []CommandGroup {
 	return []CommandGroup{
 		{"Start", []*cli.Command{
-			spacecmd.InitCommand(),
-			runcmd.Command(),
 			demo.Command(),
-		}},
-		{"Every night", []*cli.Command{
-			runcmd.NightCommand(),
+			spacecmd.InitCommand(),
 			fleetcmd.StatusCommand(),
 			accesscmd.OpenCommand(),
-			labelcmd.Command(),
-			datacmd.ModelCommand(),
 		}},
-		{"Use a fleet", []*cli.Command{
+		{"Run the service", []*cli.Command{
 			servercmd.ServeCommand(),
 			worker.Command(),
-			datacmd.MakeCommand(),
 			campaigncmd.CampaignCommand(),
-			datacmd.DatasetCommand(),
+			campaigncmd.PolicyCommand(),
 			sqlcmd.Command(),
+			datacmd.DatasetCommand(),
+		}},
+		{"Use your own scripts", []*cli.Command{
+			runcmd.Command(),
+			runcmd.NightCommand(),
+			labelcmd.Command(),
+			datacmd.ModelCommand(),
+			datacmd.MakeCommand(),
 		}},
 		{"Analyze", []*cli.Command{
 			analysiscmd.SlicesCommand(),
@@ -75,7 +76,6 @@ func CommandGroups() []CommandGroup {
 			spacecmd.SchemaCommand(),
 		}},
 		{"Steer", []*cli.Command{
-			campaigncmd.PolicyCommand(),
 			campaigncmd.RoundCommand(),
 			analysiscmd.GapsCommand(),
 			fleetcmd.WatchCommand(),
@@ -140,9 +140,10 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.Command {
 	groups := CommandGroups()
 	app := &cli.Command{
 		Name:  "hone",
-		Usage: "generate the synthetic data that a model needs next, and keep the better model in production",
-		Description: "Create a project with `hone init DIR`, and get a verdict with `hone run DIR`.\n" +
-			"Then keep its model up to date with `hone night DIR`. A fleet needs `hone serve` and `hone work`.\n" +
+		Usage: "an active learning feedback loop for synthetic data",
+		Description: "See it with `hone demo`. A team's service needs `hone serve`, `hone work` and a campaign.\n" +
+			"For your own scripts, create a project with `hone init DIR`, get a verdict with `hone run DIR`,\n" +
+			"and keep its model up to date with `hone night DIR`.\n" +
 			"Commands find the server through --server or HONE_SERVER.\n" +
 			"In a project's folder, those that only read need no server.\n" +
 			"[CAMPAIGN] may be omitted if the server has only one. For help on a command, run: hone help COMMAND\n\n" +

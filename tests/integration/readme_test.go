@@ -304,16 +304,16 @@ func TestOperations(t *testing.T) {
 // TestReadmeCommandsAreRun: CI runs what the README tells people to run. The tests it runs to
 // the letter, since an option more could hide that they fail.
 func TestReadmeCommandsAreRun(t *testing.T) {
-	first := readPage(t, "README.md").blocks[1].commands() // after the project's hone.yaml
-	if len(first) != 2 || !strings.HasSuffix(first[0], "hone demo --nightly") {
-		t.Errorf("README.md must open with two commands, of which the first runs the nightly loop: %q", first)
+	first := readPage(t, "README.md").blocks[1].commands() // after the diagram
+	if len(first) != 2 || !strings.HasSuffix(first[0], "hone demo") {
+		t.Errorf("README.md must open with two commands, of which the first runs the demo: %q", first)
 	}
 
 	const tests = "go test -trimpath -vet=off -toolexec 'env GOGC=400' -tags duckdb_arrow ./..."
 	for command, run := range map[string]struct{ by, as string }{
-		"pip install . ":      {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
-		"hone demo --nightly": {".ci/install", `(?m)^\tdemo --nightly$`},
-		tests:                 {".ci/run", `(?m)^\treport ` + regexp.QuoteMeta(tests) + `$`},
+		"pip install . ": {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
+		"hone demo":      {".ci/install", `(?m)^\tdemo$`},
+		tests:            {".ci/run", `(?m)^\treport ` + regexp.QuoteMeta(tests) + `$`},
 	} {
 		if !slices.ContainsFunc(first, func(line string) bool { return strings.Contains(line, command) }) {
 			t.Errorf("README.md does not have %q", command)
