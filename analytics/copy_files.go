@@ -184,6 +184,11 @@ func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
 	err = s.db.QueryRowContext(ctx, queries.Text("rows_added_after"), copySequence).Scan(&rows)
 	applyCost := rows + rowsPerChange*int64(latest-copySequence)
 	cloneCost := rowsPerClone + info.Size()/bytesPerRow
+	if err == nil && copySequence > 0 { // a clone lacks the list of repeats
+		var searched int64
+		err = f.store.db.QueryRowContext(ctx, queries.Text("rows_searched")).Scan(&searched)
+		cloneCost += searched / searchesPerRow
+	}
 	if err != nil || (copySequence > 0 && applyCost < cloneCost) {
 		return err
 	}

@@ -26,6 +26,9 @@ var currentOutcomesView = sqlTable{
 		"A corrected result of a sealed version keeps its first posted_at.",
 }
 
+// Searching searchesPerRow rows for repeats costs about as much as inserting one.
+const searchesPerRow = 10
+
 var (
 	repeatsTable = sqlTable{
 		name:    "_repeats",

@@ -89,6 +89,9 @@ FROM ({current_outcomes})
 -- name: repeats_searched(space)
 SELECT coalesce(max(reference), 0) FROM _repeats_searched WHERE space = $space
 
+-- name: rows_searched
+SELECT coalesce(sum(rows), 0)::BIGINT FROM parts SEMI JOIN _repeats_searched USING (space) WHERE kind = 'outcomes'
+
 -- name: new_results(results_where)
 -- The versions and times of capture of some rows.
 SELECT

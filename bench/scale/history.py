@@ -22,9 +22,8 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from random import Random
 
-from age import command
-
 import hone
+from age import command
 
 FACTORS = [f"f{number}" for number in range(8)]
 LEVELS = ["a", "b", "c"]
@@ -66,7 +65,7 @@ class Server:
             words = [binary, "serve", "--data", f"{folder}/data", "--listen", address]
             self.process = subprocess.Popen(words, stdout=log, stderr=log)
 
-    def __enter__(self) -> "Server":
+    def __enter__(self) -> Server:
         hone.Client(patience=300).status()
         return self
 
@@ -82,7 +81,7 @@ class Server:
         """The most memory that its own process has had."""
         return int(Path(f"/proc/{self.process.pid}/status").read_text().partition("VmHWM:")[2].split()[0]) / 1024
 
-    def wait_until_idle(self, quiet: float = 2 * QUIET_SECONDS) -> float:
+    def wait_until_idle(self, quiet: float = 3 * QUIET_SECONDS) -> float:
         """Returns its CPU time once it has been idle for a while. The alerts rest for up to 20 seconds."""
         totals = [self.seconds()]
         while len(totals) <= quiet or totals[-1] - totals[-1 - int(quiet)] > 0.02 * quiet:

@@ -61,7 +61,7 @@ const (
 	pollInterval = time.Second
 	// After examining a subject, the monitor leaves it alone for restFactor times as long as that took. A subject that
 	// changes all the time then takes a bounded share of the CPU.
-	restFactor = 10
+	restFactor = 4
 	maxRest    = 20 * time.Second
 	// A failed examination is repeated at once. If that fails too, it raises an alert, and is repeated after retryAfter.
 	retryAfter = 30 * time.Second
@@ -111,11 +111,16 @@ type examination struct {
 	revision  *string
 	notBefore time.Time
 	hasFailed bool
+	// Until busyUntil, a change is examined only once it has lasted from one poll to the next, because one look at many
+	// posts costs much less than one at each. polled is the revision at the last poll.
+	busyUntil time.Time
+	polled    string
 }
 
 func (e examination) isDue(subject *Subject) bool {
 	isCurrent := e.revision != nil && *e.revision == subject.Revision
-	return !isCurrent && !time.Now().Before(e.notBefore)
+	isChanging := e.polled != subject.Revision && time.Now().Before(e.busyUntil)
+	return !isCurrent && !isChanging && !time.Now().Before(e.notBefore)
 }
 
 // watch examines the subjects of one source until the term ends.
@@ -128,11 +133,12 @@ func (m *Monitor) watch(ctx context.Context, source Source) {
 		maps.DeleteFunc(last, func(name string, _ examination) bool { return !names[name] })
 
 		for _, subject := range subjects {
-			if !last[subject.Name].isDue(&subject) {
-				continue
+			e := last[subject.Name]
+			if e.isDue(&subject) {
+				e = m.examine(ctx, &source, &subject, e, leadingSince)
 			}
-
-			last[subject.Name] = m.examine(ctx, &source, &subject, last[subject.Name], leadingSince)
+			e.polled = subject.Revision
+			last[subject.Name] = e
 			if ctx.Err() != nil {
 				return
 			}
@@ -233,6 +239,7 @@ func (m *Monitor) examine(
 	default:
 		next.revision = &subject.Revision
 		rest = min(restFactor*took, maxRest)
+		next.busyUntil = time.Now().Add(maxRest)
 	}
 	next.notBefore = time.Now().Add(rest)
 	return next

@@ -134,3 +134,16 @@ func TestPartialFindingsLeaveTheOtherAlertsAlone(t *testing.T) {
 		wantOpen(t, open(), "Hone cannot check model net", "dock", "gate")
 	})
 }
+
+func TestASubjectThatKeepsChangingIsExaminedRarelyButRegularly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var examinations atomic.Int64
+		monitored(t, Subject{Name: "net", Find: func(context.Context) ([]state.Alert, error) {
+			examinations.Add(1)
+			return nil, nil
+		}})()
+		if n := examinations.Load(); n != int64(time.Minute/maxRest) {
+			t.Errorf("%d examinations in a minute", n)
+		}
+	})
+}

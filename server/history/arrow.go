@@ -2,7 +2,6 @@ package history
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -77,20 +76,4 @@ func (t texts) at(row int) string {
 		return t.values.Value(i)
 	}
 	return ""
-}
-
-// stream identifies a version's outcomes of one task, source and set.
-type stream struct{ version, task, source, evalSet string }
-
-func (s stream) clone() stream {
-	return stream{strings.Clone(s.version), strings.Clone(s.task), strings.Clone(s.source), strings.Clone(s.evalSet)}
-}
-
-// streams has a column for each field of a stream.
-type streams [4]texts
-
-func (c *columnReader) streams() streams { return streams{c.texts(), c.texts(), c.texts(), c.texts()} }
-
-func (s *streams) at(row int) stream {
-	return stream{s[0].at(row), s[1].at(row), s[2].at(row), s[3].at(row)}
 }

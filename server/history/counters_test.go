@@ -53,8 +53,7 @@ func countInShards(all []outcome, shards int) (monitoring.Evaluation, monitoring
 		t.reset(0)
 		for _, o := range lists.Filter(all, func(o outcome) bool { return o.example%shards == shard }) {
 			r := row{stream: t.streamID(stream{version: o.version}), scenario: int32(o.scenario)}
-			r.example, _ = number(t.exampleIDs, uint64(o.example))
-			r.group = t.groupID(group{uint64(o.group), o.group != o.example})
+			t.identify(&r, uint64(o.example), group{uint64(o.group), o.group != o.example})
 			t.rows = append(t.rows, r)
 			t.losses = append(t.losses, o.loss)
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"hone/internal/lists"
 	"hone/loop/monitoring"
@@ -122,29 +121,34 @@ func (h *History) count(ctx context.Context, sources []*Source, onlyDays bool) (
 type reading struct {
 	*History
 	batch []*Source
-	// factors are counted by level, and conditions are SQL. filter is an SQL condition on all rows that are read.
+	// factors are counted by level, and conditions are SQL.
 	factors    []factor
 	conditions []string
-	filter     string
 
 	// datedRows and undatedRows count the batch's rows by the name of their version.
 	datedRows, undatedRows map[string]int64
+	// indexed has the batch's streams, by their hashes.
+	indexed map[uint64]stream
 	// counts has the result, by the name of the source.
 	counts map[string]*counts
 }
 
 func (h *History) newReading(batch []*Source) *reading {
-	r := &reading{History: h, batch: batch, filter: "true", counts: map[string]*counts{}}
+	r := &reading{History: h, batch: batch, counts: map[string]*counts{}}
 	r.datedRows = map[string]int64{}
 	r.undatedRows = map[string]int64{}
+	r.indexed = map[uint64]stream{}
 	versions := slices.Concat(h.line.Versions, h.line.Open)
 	for _, s := range batch {
 		r.counts[s.Name] = &counts{days: map[day][]monitoring.Evaluation{}, pairs: map[versionPair]pairCounts{}}
 		for _, e := range s.entries {
-			if e.kind.Value().isDated {
-				r.datedRows[versions[e.version].Name] += e.rows
+			kind := e.kind.Value()
+			version := versions[e.version].Name
+			r.indexed[e.streamHash] = stream{version, kind.task, kind.source, kind.evalSet}
+			if kind.isDated {
+				r.datedRows[version] += e.rows
 			} else {
-				r.undatedRows[versions[e.version].Name] += e.rows
+				r.undatedRows[version] += e.rows
 			}
 		}
 	}
@@ -301,10 +305,12 @@ func (r *reading) readPairs(ctx context.Context, pairs []versionPair) error {
 func (r *reading) scan(
 	ctx context.Context, t *table, from string, versions []string, condition string, rows int64, count func(),
 ) error {
-	conditions := []string{condition, "(" + r.filter + ")", r.isOfBatch()}
+	if len(r.batch) < len(r.sources) {
+		condition += " AND " + r.isOfBatch()
+	}
 	shards := 1 + rows/(maxBatches*r.reader.batchRows)
 	for shard := range shards {
-		all := strings.Join(conditions, " AND ")
+		all := condition
 		if shards > 1 {
 			all += fmt.Sprintf(" AND hash(example) %% %d = %d", shards, shard)
 		}

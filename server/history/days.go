@@ -11,14 +11,10 @@ import (
 // This file finds the days on which a line's examples were captured.
 
 // day is a day of capture, with the number of its rows and a checksum of their posts.
-type day struct {
-	start, rows, checksum int64
-	// evaluations counts the combinations of a version and a set.
-	evaluations int
-}
+type day struct{ start, rows, checksum int64 }
 
 func (d day) plus(other day) day {
-	return day{other.start, d.rows + other.rows, d.checksum + other.checksum, d.evaluations + other.evaluations}
+	return day{other.start, d.rows + other.rows, d.checksum + other.checksum}
 }
 
 // versionDay has one version's rows of a day.

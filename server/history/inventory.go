@@ -11,6 +11,8 @@ import (
 	"hone/internal/lists"
 )
 
+var streamHash = queries.Text("stream_hash")
+
 // inventory says which rows a version has. It tells when they have changed, and what a query for them will return.
 type inventory struct {
 	// days are in order.
@@ -23,6 +25,7 @@ type inventory struct {
 // entry describes a version's dated or undated rows of one task, source and set.
 type entry struct {
 	kind           unique.Handle[entryKind]
+	streamHash     uint64
 	rows, checksum int64
 	lastDay        int64
 }
@@ -47,7 +50,7 @@ func (h *History) readInventories(ctx context.Context, known map[Version]*invent
 		}
 	}
 
-	hasMeasures := lists.Map(h.measures, hasMeasure)
+	hasMeasures := strings.Join(lists.Map(h.measures, hasMeasure), ", ")
 	for _, versions := range batches(missing, 10*h.reader.batchRows, func(v Version) int64 { return v.rows }) {
 		byName := map[string]Version{}
 		for _, v := range versions {
@@ -56,7 +59,7 @@ func (h *History) readInventories(ctx context.Context, known map[Version]*invent
 		}
 
 		names := sqlTexts(lists.SortedKeys(byName))
-		query := queries.Text("inventory", h.schema, h.line.Name, names, strings.Join(hasMeasures, ", "))
+		query := queries.Text("inventory", h.schema, h.line.Name, names, streamHash, hasMeasures)
 		err := h.reader.scan(ctx, query, h.line.Sequence, func(b arrow.RecordBatch) error {
 			return h.readInventory(b, byName)
 		})
@@ -64,7 +67,7 @@ func (h *History) readInventories(ctx context.Context, known map[Version]*invent
 			return err
 		}
 		for _, v := range versions {
-			h.inventories[v].days = withoutSets(h.inventories[v].days)
+			lists.SortBy(h.inventories[v].days, func(d versionDay) int64 { return d.start })
 		}
 	}
 	return nil
@@ -73,7 +76,11 @@ func (h *History) readInventories(ctx context.Context, known map[Version]*invent
 // readInventory adds rows of the query inventory to the inventories of their versions.
 func (h *History) readInventory(b arrow.RecordBatch, versions map[string]Version) error {
 	c := columnReader{batch: b}
-	names := c.streams()
+	names := c.texts()
+	tasks := c.texts()
+	sources := c.texts()
+	sets := c.texts()
+	hashes := nextValues[uint64](&c)
 	isOfDay := c.booleans()
 	isDated := c.booleans()
 	isCorrected := c.booleans()
@@ -88,21 +95,21 @@ func (h *History) readInventory(b arrow.RecordBatch, versions map[string]Version
 	}
 
 	for i := range int(b.NumRows()) {
-		s := names.at(i)
-		v := versions[s.version]
+		v := versions[names.at(i)]
 		own := h.inventories[v]
-		d := day{start: lastDays[i], rows: rows[i], checksum: checksums[i], evaluations: 1}
+		d := day{start: lastDays[i], rows: rows[i], checksum: checksums[i]}
 		switch {
 		case isOfDay.Value(i) && isDated.Value(i):
 			own.days = append(own.days, versionDay{d, firstPosts[i]})
 		case isOfDay.Value(i):
-			own.undated = own.undated.plus(d)
-			own.isCorrected = own.isCorrected || isCorrected.Value(i)
+			own.undated = d
+			own.isCorrected = isCorrected.Value(i)
 		default:
-			kind := entryKind{task: s.task, source: s.source, evalSet: s.evalSet, isDated: isDated.Value(i)}
+			kind := entryKind{task: tasks.at(i), source: sources.at(i), evalSet: sets.at(i), isDated: isDated.Value(i)}
 			kind.isLate = uint64(firstSequences[i]) > v.Sequence
 			kind.hasMeasures = string(lists.Map(hasMeasures, func(has booleans) byte { return byteOf(has.Value(i)) }))
-			own.entries = append(own.entries, entry{unique.Make(kind), d.rows, d.checksum, d.start}) // Make copies texts
+			copied := unique.Make(kind) // its texts outlive the batch
+			own.entries = append(own.entries, entry{copied, hashes[i], d.rows, d.checksum, d.start})
 		}
 	}
 	return nil
@@ -113,17 +120,4 @@ func byteOf(is bool) byte {
 		return 1
 	}
 	return 0
-}
-
-// withoutSets sorts a version's days, and joins the sets of each.
-func withoutSets(all []versionDay) (days []versionDay) {
-	lists.SortBy(all, func(d versionDay) int64 { return d.start })
-	for _, d := range all {
-		if n := len(days); n > 0 && days[n-1].start == d.start {
-			days[n-1] = versionDay{days[n-1].plus(d.day), min(days[n-1].firstPost, d.firstPost)}
-		} else {
-			days = append(days, d)
-		}
-	}
-	return days
 }

@@ -1,5 +1,5 @@
--- name: inventory(schema, line, versions, has_measures)
--- Describes some versions' outcomes twice: by set and day, and by set, task and source. A correction changes the
+-- name: inventory(schema, line, versions, stream_hash, has_measures)
+-- Describes some versions' outcomes twice: by day, and by set, task and source. A correction changes the
 -- checksum. has_measures has an aggregate for each measure. readInventory reads the columns by position.
 -- example: versions = '1', '2'
 -- example: has_measures = bool_or(iou IS NOT NULL)
@@ -20,6 +20,7 @@ SELECT
 	_task,
 	_captured_by,
 	eval_set,
+	{stream_hash},
 	grouping(_day) = 0,
 	_is_dated,
 	bool_or(_corrects),
@@ -30,7 +31,12 @@ SELECT
 	epoch_us(min(posted_at)),
 	{has_measures}
 FROM keyed
-GROUP BY model_version, eval_set, _is_dated, GROUPING SETS ((_day), (_task, _captured_by))
+GROUP BY model_version, _is_dated, GROUPING SETS ((_day), (_task, _captured_by, eval_set))
+
+-- name: stream_hash
+-- Identifies an outcome's entry in the inventory. It is faster to read than the four texts.
+-- within: SELECT {} FROM s.outcomes
+hash(model_version, _task, _captured_by, eval_set)
 
 -- name: hasMeasure(loss)
 -- The square of a loss must be finite.

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"iter"
+	"slices"
 )
 
 // This file finds the results that two versions, or two sets, have on the same example.
@@ -34,7 +35,7 @@ type results struct {
 
 // load replaces the results by those of the rows that have a value in a measure.
 func (r *results) load(t *table, rows []int32, measure int) {
-	r.all = r.all[:0]
+	r.all = slices.Grow(r.all[:0], len(rows))
 	r.first.clear()
 	for _, i := range rows {
 		var loss float64

@@ -27,6 +27,8 @@ type table struct {
 	scenarios *scenarios
 	streams   []numberedStream
 	streamIDs map[stream]int32
+	// indexed has the streams that the index lists, by their hashes.
+	indexed map[uint64]stream
 
 	// The other fields are of one shard.
 	rows []row
@@ -36,9 +38,14 @@ type table struct {
 	exampleIDs map[uint64]int32
 	groupIDs   map[uint64]int32
 	groups     []group
+	// usualGroups has the first group of each example, which saves looking up that of its later rows.
+	usualGroups []int32
 	// groupSums is scratch space for the counters.
 	groupSums scratch[groupSum]
 }
+
+// stream identifies a version's outcomes of one task, source and set.
+type stream struct{ version, task, source, evalSet string }
 
 type numberedStream struct {
 	stream
@@ -65,7 +72,12 @@ type row struct {
 }
 
 func (r *reading) newTable() *table {
-	return &table{measures: r.measures, scenarios: newScenarios(r.factors, r.conditions), streamIDs: map[stream]int32{}}
+	return &table{
+		measures:  r.measures,
+		scenarios: newScenarios(r.factors, r.conditions),
+		streamIDs: map[stream]int32{},
+		indexed:   r.indexed,
+	}
 }
 
 // reset removes the rows, and makes room for a number of new ones.
@@ -75,20 +87,21 @@ func (t *table) reset(rows int64) {
 	t.exampleIDs = map[uint64]int32{}
 	t.groupIDs = map[uint64]int32{}
 	t.groups = nil
+	t.usualGroups = nil
 }
 
 // query returns the query whose rows add reads.
 func (t *table) query(schema, from, line string, versions []string, condition string) string {
 	losses := lists.Map(t.measures, func(m monitoring.Measure) string { return "coalesce(" + lossOf(m) + ", 'inf'::DOUBLE)" })
 	columns := strings.Join(slices.Concat(losses, t.scenarios.columns()), ", ")
-	return queries.Text("rows", schema, from, line, sqlTexts(versions), condition,
+	return queries.Text("rows", schema, from, line, sqlTexts(versions), condition, streamHash,
 		aggregate.WholeSet, aggregate.ClassPrefix, aggregate.CountedPrefix, columns)
 }
 
 // add appends rows of the query.
 func (t *table) add(b arrow.RecordBatch) error {
 	c := columnReader{batch: b}
-	names := c.streams()
+	hashes := nextValues[uint64](&c)
 	examples := nextValues[uint64](&c)
 	groups := nextValues[uint64](&c)
 	capturedAt := c.integers()
@@ -107,9 +120,13 @@ func (t *table) add(b arrow.RecordBatch) error {
 
 	var id int32
 	for i := range examples {
-		if s := names.at(i); i == 0 || s != t.streams[id].stream {
-			id = t.streamID(s)
+		if i == 0 || hashes[i] != hashes[i-1] {
+			id = t.streamOfHash(hashes[i])
 		}
+		if id < 0 {
+			continue
+		}
+
 		next := row{
 			stream:           id,
 			scenario:         scenarios[i],
@@ -127,8 +144,7 @@ func (t *table) add(b arrow.RecordBatch) error {
 			scope = mix(t.streams[id].ofDated, uint64(at))
 			next.day = at - (at%microsPerDay+microsPerDay)%microsPerDay
 		}
-		next.example, _ = number(t.exampleIDs, mix(scope, examples[i]))
-		next.group = t.groupID(group{mix(groups[i], uint64(next.day)), groups[i] != examples[i]})
+		t.identify(&next, mix(scope, examples[i]), group{mix(groups[i], uint64(next.day)), groups[i] != examples[i]})
 		t.rows = append(t.rows, next)
 		for _, column := range losses {
 			t.losses = append(t.losses, column[i])
@@ -137,16 +153,36 @@ func (t *table) add(b arrow.RecordBatch) error {
 	return nil
 }
 
+// streamOfHash returns the number of a stream, or -1 if the view is ahead of the index. Such rows are read later.
+func (t *table) streamOfHash(hash uint64) int32 {
+	if s, exists := t.indexed[hash]; exists {
+		return t.streamID(s)
+	}
+	return -1
+}
+
 func (t *table) streamID(s stream) int32 {
 	if id, exists := t.streamIDs[s]; exists {
 		return id
 	}
-	s = s.clone()
 	ofDated := maphash.Comparable(seed, [2]string{s.task, s.source})
 	ofUndated := mix(ofDated, maphash.String(seed, humanize.Unversioned(s.evalSet)))
 	t.streams = append(t.streams, numberedStream{s, ofDated, ofUndated})
 	id, _ := number(t.streamIDs, s)
 	return id
+}
+
+// identify sets the numbers of a row's example and group.
+func (t *table) identify(r *row, example uint64, g group) {
+	var isNew bool
+	r.example, isNew = number(t.exampleIDs, example)
+	if isNew {
+		t.usualGroups = append(t.usualGroups, t.groupID(g))
+	}
+	r.group = t.usualGroups[r.example]
+	if t.groups[r.group] != g {
+		r.group = t.groupID(g)
+	}
 }
 
 func (t *table) groupID(g group) int32 {

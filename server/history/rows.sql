@@ -1,4 +1,4 @@
--- name: rows(schema, table, line, versions, condition, whole_set, class_prefix, anonymous_prefix, columns)
+-- name: rows(schema, table, line, versions, condition, stream_hash, whole_set, class_prefix, anonymous_prefix, columns)
 -- The outcomes of some versions on real examples from deployment. columns has the loss in each measure, and then the
 -- columns of a scenario. table.add reads the columns by position.
 -- example: table = current_outcomes
@@ -6,10 +6,7 @@
 -- example: condition = true
 -- example: columns = iou, weather
 SELECT
-	model_version,
-	_task,
-	_captured_by,
-	eval_set,
+	{stream_hash},
 	hash(example),
 	hash("group"),
 	coalesce(epoch_us(_captured_at), 0),

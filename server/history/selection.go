@@ -2,12 +2,16 @@ package history
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/aggregate"
 	"hone/loop/monitoring"
+	"hone/verdicts"
 )
 
 // Selection selects the outcomes that are in a slice, and have all of some classes.
@@ -110,16 +114,28 @@ func keepSelected(r *monitoring.Results, alternatives []map[monitoring.Level]boo
 	return isExact
 }
 
+// evaluationName identifies an evaluation of one source. Day is 0 for undated results that are not late.
+type evaluationName struct {
+	Version, Task, EvalSet string
+	Day                    int64
+	IsLate, IsTotal        bool
+	isDated                bool
+	Measure                int
+}
+
+func (h *History) nameOf(e *monitoring.Evaluation) evaluationName {
+	measure := slices.IndexFunc(h.measures, func(m monitoring.Measure) bool { return m.Metric == e.Metric })
+	return evaluationName{e.Version.Name, e.Task, e.EvalSet, e.Day, e.IsLate, e.IsTotal, e.IsDated, measure}
+}
+
+// selectedRow is a row of the query selected.
+type selectedRow struct {
+	evaluationName
+	monitoring.Count
+}
+
 // readSelected sets the selections of some of a source's evaluations from their rows that meet an SQL condition.
 func (h *History) readSelected(ctx context.Context, s *Source, condition string, all []*monitoring.Evaluation) error {
-	type key struct {
-		monitoring.Stream
-		version, evalSet string
-		day              int64
-		isLate           bool
-	}
-	keyOf := func(e *monitoring.Evaluation) key { return key{e.Stream, e.Version.Name, e.EvalSet, e.Day, e.IsLate} }
-
 	hasDay := map[int64]bool{}
 	hasVersion := map[string]bool{}
 	for _, e := range all {
@@ -129,36 +145,18 @@ func (h *History) readSelected(ctx context.Context, s *Source, condition string,
 			hasVersion[e.Version.Name] = true
 		}
 	}
-	days := lists.Filter(h.days, func(d day) bool { return hasDay[d.start] })
-	var versions []versionPair
-	for _, p := range h.undatedPairs {
-		if hasVersion[p.newer.Name] {
-			versions = append(versions, versionPair{newer: p.newer})
-		}
-	}
 
-	// Where a day has several versions or sets, the other rows decide which result on an example counts.
-	r := h.newReading([]*Source{s})
-	r.conditions = []string{condition}
-	if !slices.ContainsFunc(days, func(d day) bool { return d.evaluations > 1 }) {
-		r.filter = condition
-	}
-	if err := r.read(ctx, days, versions); err != nil {
+	ofVersions, err := h.selectUndated(ctx, s, condition, hasVersion)
+	if err != nil {
 		return err
 	}
-
-	selected := map[key]monitoring.Count{}
-	add := func(evaluations []monitoring.Evaluation) {
-		for i := range evaluations {
-			e := &evaluations[i]
-			selected[keyOf(e)] = e.Fresh.Selection(0).Count.Plus(e.Known.Selection(0).Count)
-		}
+	ofDays, err := h.selectDated(ctx, s, condition, hasDay)
+	if err != nil {
+		return err
 	}
-	for _, evaluations := range r.counts[s.Name].days {
-		add(evaluations)
-	}
-	for _, p := range r.counts[s.Name].pairs {
-		add(p.evaluations)
+	selected := map[evaluationName]monitoring.Count{}
+	for _, row := range slices.Concat(ofVersions, ofDays) {
+		selected[row.evaluationName] = row.Count
 	}
 
 	// A night adds up its fresh and its known examples, so either can have the whole count.
@@ -166,10 +164,47 @@ func (h *History) readSelected(ctx context.Context, s *Source, condition string,
 		e.Fresh.Selected[0] = monitoring.Count{}
 		e.Known.Selected[0] = monitoring.Count{}
 		if e.Fresh.Rows > 0 {
-			e.Fresh.Selected[0] = selected[keyOf(e)]
+			e.Fresh.Selected[0] = selected[h.nameOf(e)]
 		} else {
-			e.Known.Selected[0] = selected[keyOf(e)]
+			e.Known.Selected[0] = selected[h.nameOf(e)]
 		}
 	}
 	return nil
+}
+
+// selectUndated needs no matching of examples, since every undated row counts.
+func (h *History) selectUndated(
+	ctx context.Context, s *Source, condition string, versions map[string]bool,
+) ([]selectedRow, error) {
+	if len(versions) == 0 {
+		return nil, nil
+	}
+
+	table := sealedOutcomes
+	var seals []string
+	for _, p := range lists.Filter(h.undatedPairs, func(p versionPair) bool { return versions[p.newer.Name] }) {
+		seals = append(seals, fmt.Sprintf("(%s, %d)", api.SQLText(p.newer.Name), p.newer.sealSequence))
+		if p.newer.isAmended {
+			table = currentOutcomes
+		}
+	}
+	query := queries.Text("selected", h.schema, table, h.line.Name, s.Name, sqlTexts(lists.SortedKeys(versions)),
+		strings.Join(seals, ", "), condition, strings.Join(lists.Map(h.measures, lossOf), ", "), len(h.measures),
+		aggregate.WholeSet, aggregate.ClassPrefix)
+	return verdicts.Rows[selectedRow](ctx, &verdicts.Source{Query: h.reader.query, Sequence: h.line.Sequence}, query)
+}
+
+// selectDated reads all rows of the days, because those outside the selection may decide which result counts.
+func (h *History) selectDated(
+	ctx context.Context, s *Source, condition string, starts map[int64]bool,
+) (rows []selectedRow, _ error) {
+	r := h.newReading([]*Source{s})
+	r.conditions = []string{condition}
+	err := r.read(ctx, lists.Filter(h.days, func(d day) bool { return starts[d.start] }), nil)
+	for _, evaluations := range r.counts[s.Name].days {
+		for _, e := range evaluations {
+			rows = append(rows, selectedRow{h.nameOf(&e), e.Fresh.Selected[0]})
+		}
+	}
+	return rows, err
 }
