@@ -53,8 +53,14 @@ def steps(server, line):
     sets = {}
     for version, eval_set in sorted(posted(server, line)):
         assert server.client.sealed(f"{line}@{version}")
-        sets.setdefault(version, [version.partition(".")[2] or "trained"]).append(eval_set)
+        step = version.rpartition(".")[2]
+        sets.setdefault(version, [step if step.isdecimal() else "trained"]).append(eval_set)
     return sorted(map(" ".join, sets.values()))
+
+
+def epochs(server, line):
+    query = f"SELECT DISTINCT epoch FROM parts.epochs WHERE model_line = '{line}' ORDER BY epoch"
+    return [row["epoch"] for row in server.client.sql(query)]
 
 
 def test_transformers_in_two_ranks_and_resumed(parts, launch):
@@ -99,7 +105,8 @@ def test_transformers_in_two_ranks_and_resumed(parts, launch):
 
     launch(job, ranks=2)
 
-    assert steps(parts, "hf") == ["1 day night", "2 day", "2 day field night", *["2 day night"] * 2, "2 validation"]
+    assert steps(parts, "hf") == ["2 day", "2 day field night", "2 day night", "trained day night", "trained validation"]
+    assert epochs(parts, "hf") == [1, 2]
     assert steps(parts, "hf.test") == ["2 held-out", "2 train", "2 validation-of-8"]
     assert all(figures == FIGURES for figures in posted(parts, "hf").values())
     assert steps(parts, "hf-run") == ["1 validation"]
@@ -143,7 +150,8 @@ def test_lightning_in_two_ranks_and_resumed(parts, launch, package):
     launch(job)
 
     # The sanity check would be step 0.
-    assert steps(parts, package) == ["1 validation", "2 validation", "3 validation validation-1"]
+    assert steps(parts, package) == ["trained validation", "trained validation validation-1"]
+    assert epochs(parts, package) == [0, 1, 2]
     assert steps(parts, package + ".test") == ["3 held-out"]
     assert all(figures == FIGURES for figures in posted(parts, package).values())
 
@@ -330,7 +338,8 @@ def test_ultralytics_detects_and_classifies(parts, launch, tmp_path, monkeypatch
     launch(job)
 
     # After the last epoch, it validates the best checkpoint.
-    assert steps(parts, "yolo") == ["1 validation", "2 validation", "2 validation"]
+    assert steps(parts, "yolo") == ["trained validation"]
+    assert epochs(parts, "yolo") == [1, 2]
     (tested,) = posted(parts, "yolo.test").values()
     assert tested == pytest.approx(json.loads(Path("table.json").read_text()), abs=1e-4)
     assert tested["(class) hex_nut"] != tested["(class) screw"]
