@@ -228,6 +228,12 @@ func (q *request) withConn(
 		return response{Refusal: invalid.Errorf("query", "it needs more than its %d MiB of memory and %d MiB of disk",
 			q.Limits.Memory>>20, q.Limits.Disk>>20).WithRemedy(lessData)}
 	}
+	if ok && strings.HasPrefix(duckErr.Msg, "Out of Memory Error") { // DuckDB's own advice is to change locked settings
+		cause, _, _ := strings.Cut(duckErr.Msg, "\n")
+		refusal := invalid.Errorf("query", "it needs more than its %d MiB of memory: %s", q.Limits.Memory>>20, cause).
+			WithRemedy("sort or join fewer columns, or raise the server's --memory, of which a query gets a twentieth")
+		return response{Refusal: refusal}
+	}
 	if ok {
 		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevelError(duckErr.Msg)}}
 	}

@@ -10,4 +10,3 @@ SELECT *
 FROM "$schema".current_outcomes
 WHERE model_line = $line AND model_version = $version
 	AND example <> $whole_set AND NOT starts_with(example, $class_prefix)
-ORDER BY eval_set, example
