@@ -11,7 +11,7 @@
 // # Failures
 //
 // If a subject cannot be examined, its alerts stay as they are, and the monitor tries again. After a second failure, an
-// alert of the rule unchecked states the cause. A model line is examined by camera or site, for a few seconds at a time,
+// alert of the rule unchecked states the cause. A model line is examined by camera or site, a few seconds at a time,
 // so neither a large line nor a failing source holds back other alerts. A new leader examines every subject once.
 //
 // # Rules guarded here

@@ -113,7 +113,7 @@ func predatesUpgrade(a, finding *state.Alert) bool {
 	return wasSeen && timeBetween(a, finding) <= maxShift && isOfResults(a)
 }
 
-// topicOf returns the series of an alert on a loss, and otherwise the alert's key. Only alerts of one topic are related.
+// topicOf returns the series of an alert on a loss, and otherwise the alert's key. Related alerts have one topic.
 func topicOf(a *state.Alert) string {
 	if isOfLoss(a) {
 		return "loss of " + strings.Join(seriesInKey(a), "/")

@@ -126,7 +126,9 @@ func (m *model) find(ctx context.Context) ([]state.Alert, error) {
 		return last.isComplete && last.revision == s.Revision && (!hasOpen || last.circumstances == circumstances)
 	}
 	due := lists.Filter(h.Sources(), func(s *history.Source) bool { return !isCurrent(s) })
-	slices.SortStableFunc(due, func(a, b *history.Source) int { return m.sources[a.Name].turn - m.sources[b.Name].turn })
+	slices.SortStableFunc(due, func(a, b *history.Source) int {
+		return m.sources[a.Name].turn - m.sources[b.Name].turn
+	})
 	firstTurn := m.examinations + 1
 	m.examineSome(ctx, h, due)
 
@@ -172,7 +174,8 @@ func (m *model) examineSome(ctx context.Context, h *history.History, sources []*
 		for _, s := range batch {
 			m.examinations++
 			last := m.sources[s.Name]
-			*last = sourceMemory{turn: m.examinations, revision: s.Revision, circumstances: circumstances, causes: last.causes}
+			*last = sourceMemory{turn: m.examinations, revision: s.Revision, causes: last.causes}
+			last.circumstances = circumstances
 		}
 
 		// The gate of a loop refuses the worse versions, and its dated results are those of the model in production.

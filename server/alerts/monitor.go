@@ -63,7 +63,7 @@ const (
 	// changes all the time then takes a bounded share of the CPU.
 	restFactor = 4
 	maxRest    = 20 * time.Second
-	// A failed examination is repeated at once. If that fails too, it raises an alert, and is repeated after retryAfter.
+	// A failed examination is repeated at once. If that fails too, it raises an alert, and waits for retryAfter.
 	retryAfter = 30 * time.Second
 	// maxRecorded bounds the alerts of one command.
 	maxRecorded = 200

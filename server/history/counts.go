@@ -14,7 +14,7 @@ import (
 // This file decides which rows are read together, and caches their counts.
 
 const (
-	// A source with fewer rows is not cached. Reading it costs less than its rules, and many would evict the large ones.
+	// A source with fewer rows is not cached. Reading it costs less than its rules, and many would evict large ones.
 	minCachedRows = 5000
 	// A query reads up to maxBatches batches of rows at once. A larger day or version is read in shards.
 	maxBatches = 5
@@ -73,7 +73,9 @@ func (c *counts) bytes() (sum int) {
 func (h *History) count(ctx context.Context, sources []*Source, onlyDays bool) ([]*counts, error) {
 	r := h.newReading(sources)
 	r.factors = factorsOf(h.line.Space)
-	r.conditions = lists.Map(h.line.Space.FailureLimits, func(f space.FailureLimit) string { return inLimit(h.line.Space, &f) })
+	r.conditions = lists.Map(h.line.Space.FailureLimits, func(f space.FailureLimit) string {
+		return inLimit(h.line.Space, &f)
+	})
 
 	var known []parts
 	for _, s := range sources {
@@ -300,8 +302,8 @@ func (r *reading) readPairs(ctx context.Context, pairs []versionPair) error {
 	return nil
 }
 
-// scan loads the batch's outcomes of some versions into a table, and calls count. If they have too many rows, it does so
-// for one shard of the examples at a time.
+// scan loads the batch's outcomes of some versions into a table, and calls count. If they have too many rows, it does
+// so for one shard of the examples at a time.
 func (r *reading) scan(
 	ctx context.Context, t *table, from string, versions []string, condition string, rows int64, count func(),
 ) error {

@@ -7,8 +7,8 @@
 //	Line ─▶ History ─▶ Source ─▶ rows ─▶ evaluations, comparisons ─▶ monitoring.Model
 //
 // A [History] is an index of the line's rows by version, day and source (a camera or site). No series spans two
-// sources, so they are read in batches, and the memory does not grow with their number. DuckDB only scans the rows. This
-// package counts them, which takes a fraction of the time and memory of grouping them by cell and example in SQL.
+// sources, so they are read in batches, and the memory does not grow with their number. DuckDB only scans the rows.
+// This package counts them, which takes less time and memory than grouping them by cell and example in SQL.
 //
 // # What it owns
 //

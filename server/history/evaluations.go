@@ -265,7 +265,8 @@ func (c *evaluationCounter) finish() iter.Seq[monitoring.Evaluation] {
 		for measure := range c.measures {
 			sums := e.sums[measure*rowKinds:]
 			if first := cmp.Or(sums[freshRows], sums[knownRows]); first != nil {
-				all = append(all, found{e, measure, false, min(first.firstPost, cmp.Or(sums[knownRows], first).firstPost)})
+				firstPost := min(first.firstPost, cmp.Or(sums[knownRows], first).firstPost)
+				all = append(all, found{e, measure, false, firstPost})
 			}
 			if total := cmp.Or(sums[wholeSetTotals], sums[classTotals]); total != nil {
 				all = append(all, found{e, measure, true, total.firstPost})

@@ -120,7 +120,9 @@ func (h *History) listSources() []*Source {
 			s.entries = append(s.entries, sourceEntry{e, position})
 		}
 	}
-	slices.SortFunc(all, func(a, b *Source) int { return cmp.Or(cmp.Compare(b.rows, a.rows), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(all, func(a, b *Source) int {
+		return cmp.Or(cmp.Compare(b.rows, a.rows), cmp.Compare(a.Name, b.Name))
+	})
 	return all
 }
 
@@ -142,7 +144,8 @@ func (h *History) listOutlines() (all []monitoring.Outline) {
 				}
 
 				sketch := monitoring.Evaluation{EvalSet: kind.evalSet, Day: e.lastDay}
-				sketch.Stream = monitoring.Stream{Task: kind.task, Source: s.Name, IsDated: kind.isDated, Measure: measure}
+				sketch.Stream = monitoring.Stream{Task: kind.task, Source: s.Name, IsDated: kind.isDated}
+				sketch.Measure = measure
 				sketch.Fresh.Rows = float64(e.rows)
 				if kind.isDated {
 					records.Dated = append(records.Dated, sketch)
@@ -179,7 +182,9 @@ func (h *History) Batches(sources []*Source) [][]*Source {
 
 // Read passes the model of each source of a batch to a function. It has the counts of all levels, and of the slices of
 // the space's failure limits. onlyDays leaves out the undated results, and the comparisons of versions.
-func (h *History) Read(ctx context.Context, batch []*Source, onlyDays bool, each func(*Source, *monitoring.Model)) error {
+func (h *History) Read(
+	ctx context.Context, batch []*Source, onlyDays bool, each func(*Source, *monitoring.Model),
+) error {
 	all, err := h.count(ctx, batch, onlyDays)
 	if err != nil {
 		return err

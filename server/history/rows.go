@@ -92,7 +92,9 @@ func (t *table) reset(rows int64) {
 
 // query returns the query whose rows add reads.
 func (t *table) query(schema, from, line string, versions []string, condition string) string {
-	losses := lists.Map(t.measures, func(m monitoring.Measure) string { return "coalesce(" + lossOf(m) + ", 'inf'::DOUBLE)" })
+	losses := lists.Map(t.measures, func(m monitoring.Measure) string {
+		return "coalesce(" + lossOf(m) + ", 'inf'::DOUBLE)"
+	})
 	columns := strings.Join(slices.Concat(losses, t.scenarios.columns()), ", ")
 	return queries.Text("rows", schema, from, line, sqlTexts(versions), condition, streamHash,
 		aggregate.WholeSet, aggregate.ClassPrefix, aggregate.CountedPrefix, columns)
@@ -228,7 +230,7 @@ type groupTotals struct {
 	sums      []groupSum
 }
 
-// drainGroups empties groupSums. It adds the named groups to totals, and passes the others, which are complete, to fold.
+// drainGroups empties groupSums. It adds the named groups to totals, and passes the complete ones to fold.
 func (t *table) drainGroups(totals *groupTotals, fold func(groupSum)) {
 	for id, sum := range t.groupSums.drain() {
 		if !t.groups[id].isNamed {

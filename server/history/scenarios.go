@@ -55,11 +55,12 @@ type cell struct {
 }
 
 func newScenarios(factors []factor, conditions []string) *scenarios {
+	columns := len(factors) + len(conditions)
 	return &scenarios{
 		factors:    factors,
 		conditions: conditions,
 		values:     []value{{level: -1}},
-		valueIDs:   lists.Tabulate(len(factors)+len(conditions), func(int) map[string]int32 { return map[string]int32{} }),
+		valueIDs:   lists.Tabulate(columns, func(int) map[string]int32 { return map[string]int32{} }),
 		levelIDs:   map[monitoring.Level]int32{},
 		ids:        map[uint64]int32{},
 	}

@@ -149,7 +149,8 @@ func readSeries(
 		return m, &m.Series[i], nil
 	case len(listed) > 0:
 		titles := humanize.Abbreviate(lists.Map(listed, (*monitoring.Outline).Title), maxNamedSeries)
-		return nil, nil, loop.NotFound("eval_set", "model line %q has results only on %s", m.Name, humanize.List(titles))
+		return nil, nil, loop.NotFound("eval_set", "model line %q has results only on %s",
+			m.Name, humanize.List(titles))
 	case o.Metric != "":
 		return nil, nil, loop.NotFound("metric", "model line %q has no results in the metric %q%s",
 			m.Name, o.Metric, humanize.Optional("; it has %s", humanize.List(out.Metrics)))
