@@ -17,7 +17,6 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/internal/wait"
 	"hone/spec/usage"
@@ -56,7 +55,7 @@ Examples:
 			},
 			flags.OptionalString("data", "store all data in `DIR`, which must not exist", "a new temporary directory"),
 			flags.Int("workers", 2, "number of workers to start"),
-			flags.Bool("verbose", "log the workers' progress as well as their problems"),
+			flags.Bool("verbose", "log the workers' progress and warnings"),
 		},
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			if os.Getenv(scriptVariable) != "" {
@@ -76,7 +75,7 @@ Examples:
 				workers:      cmd.Int("workers"),
 				size:         fullSize,
 				started:      time.Now(),
-				logger:       worker.Logger(cmd),
+				logger:       workerLogger(cmd),
 			}
 
 			switch cmd.String("world") {

@@ -1,8 +1,12 @@
 package demo
 
 import (
+	"log/slog"
 	"path/filepath"
 
+	"github.com/urfave/cli/v3"
+
+	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
 )
@@ -23,4 +27,12 @@ func (d *demo) newAgent(name string) (*gpuworker.Agent, error) {
 		Logger:     d.logger,
 		Generators: []gpuworker.Generator{shapes.Generator{World: d.world}},
 	})
+}
+
+// workerLogger logs only errors, unless --verbose is set: every worker warns when the demo kills the leader.
+func workerLogger(cmd *cli.Command) *slog.Logger {
+	if cmd.Bool("verbose") {
+		return worker.Logger(cmd)
+	}
+	return slog.New(slog.NewTextHandler(cmd.ErrWriter, &slog.HandlerOptions{Level: slog.LevelError}))
 }
