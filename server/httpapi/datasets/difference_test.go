@@ -12,9 +12,9 @@ func TestPairsOfFactorsHaveTheirOwnDenominators(t *testing.T) {
 	for _, name := range []string{"a", "bc", "ab", "c"} {
 		space.Factors = append(space.Factors, loop.Factor{Name: name, Levels: []loop.Level{{Name: "x"}}})
 	}
-	counted := &codeCounts{byCodes: map[codePair]int64{}, rounds: map[int]int64{}}
-	counted.addSample(1, make([]loop.Code, len(space.Factors)))
-	clear(counted.rounds) // they would need a server
+	counted := &codeCounts{byCodes: map[codePair]int64{}, components: map[componentName]int64{}}
+	counted.addSample(componentName{round: 1}, make([]loop.Code, len(space.Factors)))
+	clear(counted.components) // they would need a server
 
 	total := &tally{levels: newCounts(), slices: newCounts()}
 	total.addSource(t.Context(), nil, &expansion{space: space}, counted)
