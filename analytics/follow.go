@@ -212,9 +212,9 @@ func (f *follower) notePurge(ctx context.Context, changes []loop.Change) (mustRe
 // writes for about a second, which would delay a decision that needs the latest change. So the follower checkpoints
 // when the WAL has idleCheckpointBytes and nothing has changed for checkpointIdleTime; a commit triggers a checkpoint
 // only at autoCheckpointBytes. Until then, the rows are in memory, so after checkpointOverdue a much shorter pause
-// suffices.
+// suffices. Each checkpoint compresses the last row group again, so idleCheckpointBytes is about one group of outcomes.
 const (
-	idleCheckpointBytes = 8 << 20
+	idleCheckpointBytes = 32 << 20
 	autoCheckpointBytes = 128 << 20
 	checkpointIdleTime  = time.Second
 	checkpointOverdue   = 30 * time.Second
