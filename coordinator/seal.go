@@ -29,6 +29,9 @@ type SealRequest struct {
 	api.Seal
 }
 
+// isOfOneJob reports whether Rows counts the posts of a single process, with their repeats.
+func (r *SealRequest) isOfOneJob() bool { return r.Job != "" && r.Ranks <= 1 }
+
 // SealResult is the state of a model version after a request to seal it.
 type SealResult struct {
 	state.ModelVersion
@@ -39,6 +42,9 @@ type SealResult struct {
 // Seal closes a model version if all its outcomes were posted. A restarted job may have posted some examples twice,
 // perhaps with different outcomes; then the last one counts (C22). The request states the number of rows. If 110
 // rows were posted for 100 examples, rows=100 drops the repeats, rows=110 keeps them, and any other number is rejected.
+//
+// A single process that names its job states how many rows it has posted itself. Its own repeats are dropped too, as
+// those of a loop that evaluates after each epoch.
 func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, error) {
 	version := func() (v state.ModelVersion) {
 		c.node.ViewAs(ctx, func(s *state.State) { v, _ = s.Model(in.Line, in.Version) })
@@ -49,6 +55,9 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 		return SealResult{ModelVersion: v}, nil // by another rank
 	}
 
+	if v := version(); v.Sealed && in.isOfOneJob() && v.LateSequence == 0 && uint64(in.Rows) > v.Rows {
+		return SealResult{ModelVersion: v}, nil // a retry, after the first attempt has dropped repeats
+	}
 	if v := version(); v.Sealed && v.LateSequence != 0 {
 		return SealResult{ModelVersion: v}, c.checkLateRows(ctx, in, &v)
 	}
@@ -105,6 +114,16 @@ func (c *Coordinator) trySeal(
 		}
 	}
 
+	// Samples with equal bytes look like repeats, unless the rows name them.
+	var warnings []string
+	hasUnnamed := slices.ContainsFunc(posted.Sets, func(s loop.PostedSet) bool { return s.Unnamed })
+	if in.isOfOneJob() && distinct < rows && rows <= v.Rows && !hasUnnamed {
+		warnings = append(warnings, fmt.Sprintf("%d of %d rows repeat an example, and only the last row of each counts. "+
+			"For a learning curve, give each row its epoch. If all rows should count, give them different values of "+
+			"example or object, or seal with their number.", rows-distinct, rows))
+		rows = distinct
+	}
+
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
 
 	// Void the repeated outcomes if the number of rows leaves them out. Repeated scores are always voided.
@@ -141,7 +160,7 @@ func (c *Coordinator) trySeal(
 		return SealResult{}, err
 	}
 	_ = event.(state.ModelSealed) // asserts the type of the result
-	return SealResult{version(), append(c.sealWarnings(ctx, in.Line, &posted), notices...)}, nil
+	return SealResult{version(), slices.Concat(warnings, c.sealWarnings(ctx, in.Line, &posted), notices)}, nil
 }
 
 // mayHaveRows returns a function that reports whether a version may have outcomes, or scores, in a space.

@@ -76,6 +76,7 @@ func (b *builder) endFigures() {
 	out.Group = out.Example
 	out.Unjudged = true
 	b.checkTexts()
+	b.setCapture()
 
 	for f, code := range d.codes {
 		isGiven := code != space.Unknown || !math.IsNaN(d.values[f]) || d.newValues[b.factorNames[f]] != ""

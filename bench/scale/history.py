@@ -22,8 +22,9 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from random import Random
 
-import hone
 from age import command
+
+import hone
 
 FACTORS = [f"f{number}" for number in range(8)]
 LEVELS = ["a", "b", "c"]

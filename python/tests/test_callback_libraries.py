@@ -105,7 +105,8 @@ def test_transformers_in_two_ranks_and_resumed(parts, launch):
 
     launch(job, ranks=2)
 
-    assert steps(parts, "hf") == ["2 day", "2 day field night", "2 day night", "trained day night", "trained validation"]
+    later = ["2 day", "2 day field night", "2 day night"]
+    assert steps(parts, "hf") == [*later, "trained day night", "trained validation"]
     assert epochs(parts, "hf") == [1, 2]
     assert steps(parts, "hf.test") == ["2 held-out", "2 train", "2 validation-of-8"]
     assert all(figures == FIGURES for figures in posted(parts, "hf").values())

@@ -27,7 +27,7 @@ def outcomes(server, line):
     return tuple(server.client.sql(query)[0].values())
 
 
-def test_figures_of_any_name_form_a_curve(server):
+def test_figures_of_any_name_form_a_curve(server, caplog):
     with hone.Run(server.url, space="shapes", model="figures@1") as run:
         run.log({"epoch": 1, "accuracy": 0.5, "loss": 2500.0, "val/f1": math.nan})
         run.log({"epoch": 1.5, "accuracy": 0.7})
@@ -38,9 +38,10 @@ def test_figures_of_any_name_form_a_curve(server):
     assert curve(server, "figures") == [(1, 0.5), (1.5, 0.8)]
     assert curve(server, "figures", "loss") == [(1, 2500), (1.5, 3)]
     assert outcomes(server, "figures") == (0, 0)
+    assert "a learning curve but no outcomes" in caplog.text
 
 
-def test_the_last_epoch_becomes_the_outcomes_in_any_order_of_rows(server):
+def test_the_last_epoch_becomes_the_outcomes_in_any_order_of_rows(server, caplog):
     with hone.Run(server.url, space="shapes", model="looped@1") as run:
         for example in range(10):
             for epoch in (1, 3, 2):
@@ -49,6 +50,43 @@ def test_the_last_epoch_becomes_the_outcomes_in_any_order_of_rows(server):
 
     assert curve(server, "looped") == [(1, 0.1), (2, 0.2), (3, 0.3)]
     assert outcomes(server, "looped") == (10, 3)
+    assert not caplog.text
+
+
+def test_a_loop_that_names_no_epoch_counts_its_last_rows_also_after_a_restart(server, caplog):
+    killed = hone.Run(server.url, space="shapes", model="unnumbered@1")
+    killed.log(rows(0))
+    killed.close()
+
+    with hone.Run(server.url, space="shapes", model="unnumbered@1") as run:
+        for epoch in (1, 2, 3):
+            run.log(rows(epoch))
+
+    assert outcomes(server, "unnumbered") == (10, 3)
+    assert "20 of 30 rows repeat an example" in caplog.text
+
+
+def test_an_explicit_number_of_rows_keeps_the_repeats(server):
+    run = hone.Run(server.url, space="shapes", model="rollouts@1")
+    run.log(rows(1) + rows(2))
+    run.seal(rows=20)
+
+    assert outcomes(server, "rollouts") == (20, 3)
+
+
+@pytest.mark.parametrize("form", ["examples", "figures"])
+def test_a_restart_that_stops_earlier_ends_the_curve(server, form):
+    def train(knows, count):
+        run = hone.Run(server.url, space="shapes", model=f"shorter-{form}@1")
+        for epoch in range(count):
+            run.log(rows(knows) if form == "examples" else {"accuracy": knows / 10}, epoch=epoch)
+        run.flush()
+        run._stop()
+
+    train(knows=1, count=4)
+    train(knows=9, count=2)
+
+    assert curve(server, f"shorter-{form}") == [(0, 0.9), (1, 0.9)]
 
 
 def test_rows_without_an_epoch_replace_the_last_epoch_of_their_set(server):

@@ -21,7 +21,7 @@ from ._utils.ranks import Ranks
 from .errors import HoneError, Mistake, Unavailable, log
 
 LOGGED_REJECTIONS = 3  # rejections that are logged
-IDLE_SECONDS = 2.0  # without a batch to post, after which the rows of epochs are posted, so that curves stay current
+IDLE_SECONDS = 2.0  # without a batch to post, after which incomplete batches may be posted
 LINGER_SECONDS = 1.0  # for which a batch waits for others, because each post costs the server as much as 1,000 rows
 MAX_MERGED_ROWS = 50_000
 TOO_LARGE = 413  # from the server, or a proxy in front of it

@@ -17,7 +17,7 @@ from typing import Any, TypedDict, get_type_hints
 from .._data.sample import Sample
 from ..errors import HoneError, Mistake
 
-_to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+_to_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":")).encode
 MISSING = ("NAType", "NaTType", "MaskedConstant")  # the types of pandas.NA, pandas.NaT and numpy.ma.masked
 
 

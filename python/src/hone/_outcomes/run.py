@@ -48,6 +48,11 @@ class BatchKey(NamedTuple):
     epochs: bool = False
 
 
+def _capture_fields(captured_at: str | date | None, captured_by: str | None) -> dict[str, object]:
+    fields = {"captured_at": captured_at, "captured_by": captured_by}
+    return {name: value for name, value in fields.items() if value is not None}
+
+
 # Posting (hone.posting) owns the queue, its lock _changed, _closed, and the state of errors and rejections.
 class Run(Posting):
     """The outcomes and sample scores of one model version, posted in the background.
@@ -73,13 +78,13 @@ class Run(Posting):
     more seconds, and does not seal.
 
     **It never interrupts training.** :meth:`log` does not raise and does not wait for the server. A background thread
-    posts batches of ``batch`` rows, by default 1,000 or, unless the ``run`` is named, those of one second. It retries
-    with jittered exponential backoff while no server responds. At most ``queue`` rows are buffered. When the queue is
-    full, ``log`` applies backpressure. After ``block`` seconds without an acknowledged post it warns once (on the
-    logger ``hone``), and from then on drops overflowing rows immediately and counts them in :attr:`dropped`. A row that
-    the server rejects affects no other row; the first rejections are logged with their position, column and remedy.
-    Dropped and rejected rows raise a :class:`HoneError` only in :meth:`seal` and :meth:`close`; it gives the row count
-    with which the rest can be sealed.
+    posts the rows every second or two; with ``batch``, or in a named ``run``, it waits for that many, or for 1,000. It
+    retries with jittered exponential backoff while no server responds. At most ``queue`` rows are buffered. When the
+    queue is full, ``log`` applies backpressure. After ``block`` seconds without an acknowledged post it warns once (on
+    the logger ``hone``), and from then on drops overflowing rows immediately and counts them in :attr:`dropped`. A row
+    that the server rejects affects no other row; the first rejections are logged with their position, column and
+    remedy. Dropped and rejected rows raise a :class:`HoneError` only in :meth:`seal` and :meth:`close`; it gives the
+    row count with which the rest can be sealed.
 
     **Every example counts once.** A job may be killed at any row, restarted, and log its examples again: in any order,
     in batches of any size, and even from a retrained model, provided that it is meant as the same version. Duplicates
@@ -164,8 +169,8 @@ class Run(Posting):
         # What the rows describe.
         self._task = task or ""
         self._eval_set = eval_set or ""
-        self._captured_at = captured_at
-        self._captured_by = captured_by
+        self._default_key = BatchKey(self._task, self._eval_set)
+        self._default_capture = _capture_fields(captured_at, captured_by)
         self._trained_on = None if trained_on is None else named(trained_on)
         self._scored_data: list[str] = []  # the dataset versions whose samples were scored
 
@@ -223,13 +228,14 @@ class Run(Posting):
         """
         key = self._batch_key(task, eval_set)
         self._detect_process_group()
-        if is_frame(rows):
+        is_dict = type(rows) is dict  # the usual case, which is spared the slower checks
+        if not is_dict and is_frame(rows):
             problem = HoneError("a table is logged by log_frame(table, example='...', scenario=['...'])")
             self._reject_rows(len(rows), problem)  # type: ignore[arg-type]
             return
 
         capture = self._capture(captured_at, captured_by)
-        is_single = isinstance(rows, Mapping) or hasattr(rows, "to_dict")  # such as a pandas Series
+        is_single = is_dict or isinstance(rows, Mapping) or hasattr(rows, "to_dict")  # such as a pandas Series
         for row in (rows,) if is_single else rows:
             if os.getpid() == self._pid:
                 self._add_row(row, key, capture, epoch)
@@ -534,6 +540,8 @@ class Run(Posting):
             body.update(rank=ranks.number, ranks=ranks.of, job=ranks.job)
             if ranks.started:  # by the times, the server recognises the ranks of other jobs
                 body.update(started_ms=int(ranks.started * 1000), finished_ms=int(time.time() * 1000))
+        elif ranks:
+            body.update(job=self._process_id)  # the server then drops this run's own repeats too
 
         line, _, version = self.model.partition("@")
         path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/seal"
@@ -546,6 +554,13 @@ class Run(Posting):
             log.warning(
                 "%s was already sealed with the same examples: nothing of this run was counted again. "
                 "Another model needs another version",
+                self.model,
+            )
+
+        if self._epoch_rows and sealed.get("sealed") and not (sealed.get("rows") or self.scores):
+            log.warning(
+                "%s has a learning curve but no outcomes, so no campaign can learn where it fails: "
+                "log a row for each example too, at least in the last epoch",
                 self.model,
             )
 
@@ -605,15 +620,15 @@ class Run(Posting):
 
     def _batch_key(self, task: str | None, eval_set: str | None) -> BatchKey:
         """A call's task and evaluation set, which default to those of the run."""
+        if task is None and eval_set is None:
+            return self._default_key
         return BatchKey(self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
 
     def _capture(self, captured_at: str | date | None, captured_by: str | None) -> dict[str, object]:
         """A call's capture time and source, as fields of a row. They default to those of the run."""
-        fields = {
-            "captured_at": self._captured_at if captured_at is None else captured_at,
-            "captured_by": self._captured_by if captured_by is None else captured_by,
-        }
-        return {name: value for name, value in fields.items() if value is not None}
+        if captured_at is None and captured_by is None:
+            return self._default_capture
+        return self._default_capture | _capture_fields(captured_at, captured_by)
 
     def _add_row(self, row: object, key: BatchKey, capture: Mapping[str, object], epoch: float | None) -> None:
         try:
@@ -671,7 +686,7 @@ class Run(Posting):
         self._changed.notify_all()
 
     def _on_idle(self) -> None:
-        for key in [key for key in self._open_batches if key.epochs]:
+        for key in [key for key in self._open_batches if key.epochs or self._merges_batches]:
             self._enqueue_batch(key, bounded=False)
 
     def _ensure_started(self, rows: int) -> bool:
