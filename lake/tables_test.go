@@ -10,7 +10,6 @@ import (
 )
 
 func TestTheScriptKeepsOnlyTheFilesThatItReads(t *testing.T) {
-	t.Parallel()
 	for prefix, open := range map[string]func(*testing.T) *Lake{
 		"tables/": func(t *testing.T) *Lake { return openLake(t) },
 		"s3://": func(t *testing.T) *Lake {
