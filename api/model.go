@@ -12,7 +12,7 @@ type Seal struct {
 	// posted. The last process to finish seals the version.
 	Ranks int    `json:"ranks,omitempty" minimum:"1" maximum:"65536" doc:"The number of processes that post outcomes for this version. It is sealed once all of them have sent this request, or once every example of its evaluation sets has an outcome"`
 	Rank  int    `json:"rank,omitempty" minimum:"0" doc:"This process's rank, from 0"`
-	Job   string `json:"job,omitempty" maxLength:"256" doc:"An ID that all ranks share and that changes when the job is restarted"`
+	Job   string `json:"job,omitempty" maxLength:"256" doc:"An ID that all ranks share and that changes when the job is restarted. Without ranks, it says that rows counts one process's posts, of whose repeated examples only the last rows count"`
 	// StartedMillis and FinishedMillis distinguish two launches of a job that have the same name.
 	StartedMillis  int64 `json:"started_ms,omitempty" minimum:"1" doc:"When this process started, in Unix milliseconds. Only for ranks that start together: those that finished earlier belong to an earlier launch, and are awaited again"`
 	FinishedMillis int64 `json:"finished_ms,omitempty" minimum:"1" doc:"When this process finished, by the same clock"`

@@ -64,7 +64,7 @@ type SimulatedRound struct {
 	Beyond float64          `json:"beyond" doc:"The fraction of the candidate's samples that the current policy never generates"`
 	Yields []SimulatedYield `json:"yields" doc:"The newest model's estimated failure rate on the samples, for each learn_from entry"`
 
-	Attribution SimulatedAttribution `json:"attribution" doc:"The training samples by signal"`
+	Attribution SimulatedAttribution `json:"attribution" required:"false" doc:"The training samples by signal"`
 }
 
 // SimulatedAttribution has the causes of a round's samples under the current policy (From) and under the candidate (To).

@@ -52,7 +52,7 @@ func askAsToolsDo(t *testing.T, address string) {
 	if got := rows(c.GetDBSchemas(ctx, &flightsql.GetDBSchemasOpts{DbSchemaFilterPattern: &pattern})); got != `{"catalog_name":"hone","db_schema_name":"parts"}`+"\n" {
 		t.Errorf("schemas: %s", got)
 	}
-	if got := rows(c.GetTables(ctx, &flightsql.GetTablesOpts{DbSchemaFilterPattern: &pattern, TableTypes: []string{"TABLE"}})); strings.Count(got, "\n") != 6 ||
+	if got := rows(c.GetTables(ctx, &flightsql.GetTablesOpts{DbSchemaFilterPattern: &pattern, TableTypes: []string{"TABLE"}})); strings.Count(got, "\n") != 7 ||
 		!strings.Contains(got, `{"catalog_name":"hone","db_schema_name":"parts","table_name":"outcomes","table_type":"TABLE"}`) {
 		t.Errorf("tables: %s", got)
 	}

@@ -44,8 +44,8 @@ func TestHelpIsShort(t *testing.T) {
 		if code != 0 || len(listed) < 2 || len(listed) > 15 {
 			t.Fatalf("hone %q: exit code %d, and %d commands:\n%s", args, code, len(listed), help)
 		}
-		if !slices.Equal(listed[:2], []string{"init", "run"}) {
-			t.Errorf("hone %q lists %q, want init and run first", args, listed)
+		if !slices.Equal(listed[:2], []string{"demo", "init"}) || !slices.Contains(listed, "policy") {
+			t.Errorf("hone %q lists %q, want demo and init first, and policy", args, listed)
 		}
 		if !strings.Contains(section, "hone help all") {
 			t.Errorf("hone %q does not say where the other commands are:\n%s", args, help)
