@@ -196,8 +196,8 @@ class Slow(threading.Condition):
         self.run, run._changed, run._post = run, self, lambda _: self.turns.acquire() and None
 
     def wait_for(self, predicate: Callable[[], bool], timeout: float | None = None) -> bool:
-        if timeout is None:  # the posting thread
-            return super().wait_for(predicate)
+        if timeout is None or threading.current_thread() is self.run._thread:
+            return super().wait_for(predicate, timeout)
         end = self.now + timeout
         while not predicate() and self.answers and self.now + 40 <= end:
             self.answers, self.now = self.answers - 1, self.now + 40
