@@ -67,7 +67,7 @@ func (v *View) NewLakeScript(lake Lake) *LakeScript {
 }
 
 // Write brings the script up to date. parts are all parts of the catalogue at a sequence. The script has every space,
-// because whoever can read the lake has their rows anyway. It has no row that was deleted before the call (C35).
+// because a user who can read the lake has their rows. It has no row that was deleted before the call (C35).
 func (s *LakeScript) Write(ctx context.Context, sequence uint64, parts []loop.Added) error {
 	dir, err := os.MkdirTemp(s.view.o.Dir, queryDir)
 	if err != nil {

@@ -86,7 +86,8 @@ var sharedTables = append([]sqlTable{
 			varcharColumn("source",
 				"What an evaluation component is drawn from: target, mixture, probe or pinned; NULL for training."),
 			bigintColumn("rows",
-				"The number of the newest model's outcomes in the slice. This and the next four columns are NULL where the decision did not measure them, as for the base and for unseen_failures."),
+				"The number of the newest model's outcomes in the slice. This and the next four columns are NULL "+
+					"where the decision did not measure them, as for the base and for unseen_failures."),
 			bigintColumn("failures", "The number of these outcomes that failed."),
 			doubleColumn("rate", "The failure rate that the decision used: smoothed, and including older models."),
 			doubleColumn("lift", "That rate as a multiple of the rate in deployment."),

@@ -42,7 +42,8 @@ func SlicesCommand() *cli.Command {
 			flags.Int("runs", search.Runs,
 				"let a condition span up to `N` adjacent bins of a numeric column; not with sliceline"),
 			flags.String("compare",
-				"find regressions against a `BASELINE`: another file or LINE@VERSION, COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"),
+				"find regressions against a `BASELINE`: another file or LINE@VERSION, "+
+					"COLUMN=BASELINE,MODEL for rows of this file, or an expression for the baseline's error"),
 			flags.OptionalString("example", "with --compare: the `COLUMNS` that identify an example",
 				"a column that is unique for each model"),
 			flags.String("space", "with LINE@VERSION: the `SPACE`, if the version has outcomes in several"),

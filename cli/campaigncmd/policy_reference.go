@@ -220,7 +220,7 @@ func (s *policyStore) reference(ctx context.Context, policy policyDocument) (str
 	cmdutil.Notef(s.cmd, "%s differs from %s, which stays as it is; %s gets it as the policy %s",
 		policy.label, namesake.label, s.user, copied.Name)
 
-	// The copy's first version is this file's, even if somebody has edited the copy since.
+	// The copy's first version is this file's, even if a user has edited the copy since.
 	earlier, found, err := s.lookUp(ctx, copied.Name)
 	if !found {
 		s.pending = append(s.pending, copied)

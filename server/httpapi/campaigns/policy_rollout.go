@@ -194,7 +194,7 @@ func (c *routes) describeRollout(ctx context.Context, out *api.PolicyPut, plan *
 }
 
 // missedRollout returns the latest promotion or rollback that a campaign has missed because it had no round left, and a
-// dry run of that version. It returns 0 if there is none, or if somebody has chosen the campaign's version since.
+// dry run of that version. It returns 0 if there is none, or if a user has chosen the campaign's version since.
 func missedRollout(ctx context.Context, s *state.State, c *state.Campaign) (version int, check func() error) {
 	if hasRoundsToDecide(c) {
 		return 0, nil
