@@ -31,12 +31,14 @@ type NewLabelRequest struct {
 	Take      int      `json:"take,omitempty" minimum:"0" doc:"With version: ask only for this many of examples, the first whose images are neither drawn nor in an earlier request"`
 	ExpiresIn string   `json:"expires_in,omitempty" example:"7d" doc:"With version: how long the request stays in the queue. Default: 7d"`
 
-	Predictions map[string]Prediction `json:"predictions,omitempty" doc:"With boxes: what a detector has found, by example"`
+	Predictions map[string]Prediction `json:"predictions,omitempty" doc:"What a model has predicted, by example"`
 }
 
-// Prediction is what a detector has found in an example. People correct those boxes instead of drawing them.
+// Prediction is a model's result for an example. People correct a detector's boxes instead of drawing them. They see a
+// classifier's class only after their answer, which it would otherwise bias.
 type Prediction struct {
 	Model string         `json:"model" maxLength:"256"`
+	Class string         `json:"class,omitempty" maxLength:"256" doc:"For a request without boxes. Omitted if the model has named no class"`
 	Boxes []PredictedBox `json:"boxes,omitempty" maxItems:"300" doc:"Omitted if it has found nothing"`
 }
 
@@ -81,7 +83,7 @@ type LabelledItem struct {
 	HasTask      bool   `json:"has_task,omitempty" doc:"Whether the example has been exported as a task for a labelling tool"`
 	Kept         bool   `json:"kept,omitempty" doc:"Whether the example's files were copied, so that they outlive its dataset version"`
 
-	Prediction *Prediction    `json:"prediction,omitempty" doc:"The first that a request had for the example. Omitted if there is none"`
+	Prediction *Prediction    `json:"prediction,omitempty" doc:"The first that a request had for the example. Without boxes, it is omitted while the example is open"`
 	Earlier    []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced, oldest first"`
 }
 

@@ -159,6 +159,7 @@ type LoopEntry struct {
 	Action      string `json:"action,omitempty" enum:"promote,rollback,hold,release,deployed,deploy_failed"`
 	Model       string `json:"model,omitempty" doc:"The model that the action puts into production, or has deployed"`
 	IsAutomatic bool   `json:"automatic,omitempty" doc:"The loop has taken the action, because of people's answers"`
+	IsRemote    bool   `json:"remote,omitempty" doc:"The action was taken outside the project's folder, so the next command there deploys its model"`
 	At          string `json:"at,omitempty" format:"date-time" doc:"Set by the server"`
 	Steer
 }
@@ -176,13 +177,24 @@ type LoopSummary struct {
 	Production *NightModel  `json:"production,omitempty"`
 	Figure     *ModelFigure `json:"figure,omitempty" doc:"Production's result on recent photographs, or else that model's result on the fixed set"`
 	Last       *Night       `json:"last_night,omitempty"`
+	Labels     LoopLabels   `json:"labels"`
+	// AwaitsDeployment is set after a [LoopEntry] with IsRemote.
+	AwaitsDeployment bool `json:"awaits_deployment,omitempty" doc:"The project's folder does not have the model in production yet"`
 
 	Why      string     `json:"why" doc:"Which model is in production, and why"`
 	Quality  string     `json:"quality" doc:"How good it is"`
 	Training string     `json:"training" doc:"What it was trained on"`
 	Teacher  string     `json:"teacher,omitempty" doc:"Whether the last night has used guesses, and how good the teacher is"`
+	Decision string     `json:"decision" doc:"What has become of the last night and its model"`
 	Cost     string     `json:"cost" doc:"What the last night has cost"`
 	Steps    []LoopStep `json:"steps" doc:"What a person should do"`
+}
+
+// LoopLabels counts the photographs of all nights and audits for which a loop has asked for a label. Erased ones do not count.
+type LoopLabels struct {
+	Asked    int `json:"asked"`
+	Answered int `json:"answered"`
+	Open     int `json:"open" doc:"Those without an answer whose request has not expired"`
 }
 
 // LoopStep is something that a person should do.

@@ -6,8 +6,9 @@ import (
 	"hone/internal/lists"
 )
 
-// A request for boxes may say what a detector has found in its examples, so that people correct boxes instead of
-// drawing them. An example keeps its first prediction, from which a labelling tool's task may have been made (C40).
+// A request may say what a model has predicted for its examples, so that people can correct its boxes, and later see
+// its failures. An example keeps its first prediction, from which a labelling tool's task may have been made
+// (C40).
 
 const (
 	// MaxPredictionBytes bounds a space's predictions. They have a limit of their own, so that they never take the space
@@ -21,6 +22,7 @@ const (
 type Prediction struct {
 	Model string         `cbor:"1,keyasint"`
 	Boxes []PredictedBox `cbor:"2,keyasint,omitempty"`
+	Class string         `cbor:"3,keyasint,omitempty"`
 }
 
 // PredictedBox has the fields of api.PredictedBox.
@@ -31,7 +33,8 @@ type PredictedBox struct {
 }
 
 func (p *Prediction) size() int {
-	return boxBytes + len(p.Model) + lists.SumOf(p.Boxes, func(b PredictedBox) int { return boxBytes + len(b.Class) })
+	ofBoxes := lists.SumOf(p.Boxes, func(b PredictedBox) int { return boxBytes + len(b.Class) })
+	return boxBytes + len(p.Model) + len(p.Class) + ofBoxes
 }
 
 // AsksForBoxes reports whether a request is answered with boxes. The newest request of a queue can say so for the
@@ -48,15 +51,16 @@ func (l *Labelling) AsksForBoxes(r *LabelRequest) bool {
 	return false
 }
 
-// checkPredictions rejects predictions that are not for the examples of a request for boxes.
+// checkPredictions rejects predictions that are not for the request's examples, or are of another kind than its answers.
 func checkPredictions(c *RequestLabels) *Refused {
-	if len(c.Predictions) > 0 && !c.Question.Boxes {
-		return refused(Invalid, "predictions", "only a request for boxes can have predictions").remedy("set boxes")
-	}
-
 	isListed := lists.Set(c.Examples)
 	for _, name := range lists.SortedKeys(c.Predictions) {
-		if !isListed[name] {
+		switch prediction := c.Predictions[name]; {
+		case len(prediction.Boxes) > 0 && !c.Question.Boxes:
+			return refused(Invalid, "predictions", "only a request for boxes can have predicted boxes").remedy("set boxes")
+		case prediction.Class != "" && c.Question.Boxes:
+			return refused(Invalid, "predictions", "a request for boxes can have no predicted class").remedy("leave it out")
+		case !isListed[name]:
 			return refused(Invalid, "predictions", "the request has no example %.80q", name).
 				remedy("list it in examples, or leave its prediction out")
 		}

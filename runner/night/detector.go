@@ -185,10 +185,11 @@ func (e *evaluator) shapesError(path string) error {
 		"keypoints, or COCO's results. Or remove the key predict: each model then waits for a person", predictions.ErrShapes))
 }
 
-// draftsOf returns the predictions of a label request, by example. They have only the offered classes, in their spelling.
+// draftsOf returns the predictions of a label request, by example. They have the offered classes in their spelling, and no
+// box of another class.
 func draftsOf(photographs plan.Log, examples, offered []string) map[string]api.Prediction {
 	// A request's body has up to 4 MiB, and the server refuses the boxes of a model that has diverged.
-	const maxBoxes, maxExtent = 20_000, 1e6
+	const maxBoxes, maxExtent, maxClassBytes = 20_000, 1e6, 256
 
 	drafts := map[string]api.Prediction{}
 	total := 0
@@ -199,6 +200,12 @@ func draftsOf(photographs plan.Log, examples, offered []string) map[string]api.P
 		}
 
 		draft := api.Prediction{Model: p.Draft.Model}
+		if class := p.Draft.Class; api.ValidExample(class) && len(class) <= maxClassBytes {
+			draft.Class = class
+			if i := evidence.MatchClasses(offered, []string{class})[0]; i >= 0 {
+				draft.Class = offered[i]
+			}
+		}
 		classes := lists.Map(p.Draft.Boxes, func(d detection.Detection) string { return d.Class })
 		for j, class := range evidence.MatchClasses(offered, classes) {
 			d := p.Draft.Boxes[j]

@@ -28,8 +28,12 @@ const (
 // Classifier is the task of a model that gives each photograph a class.
 type Classifier struct{}
 
-// Draft suggests no class, because people would accept the wrong ones among them, and so bias the figure.
-func (Classifier) Draft(_, _ Log, _ *api.Night, _ func(*Photograph) Prediction) {}
+// Draft takes the class that production's figure is computed from. The server shows it only after the answer.
+func (Classifier) Draft(_, photographs Log, _ *api.Night, _ func(*Photograph) Prediction) {
+	for _, p := range photographs {
+		p.Draft = Prediction{Model: p.Production.Model, Class: p.Production.Class}
+	}
+}
 
 func (Classifier) burst(ask int) int { return min(burstNights*ask, maxBurst) }
 

@@ -48,7 +48,7 @@ type Photograph struct {
 	// IsAsked is set if it has an answer or an open request.
 	IsAsked bool       `json:"-"`
 	Answer  *api.Label `json:"-"`
-	// Draft has the boxes that people get to correct.
+	// Draft goes to the server with the question: the boxes that people get to correct, or production's class.
 	Draft Prediction `json:"-"`
 }
 

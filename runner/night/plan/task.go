@@ -4,7 +4,7 @@ import "hone/api"
 
 // Task has the decisions that differ between a [Classifier] and a [Detector].
 type Task interface {
-	// Draft gives some photographs of a log what people will correct, from the predictions of a night's model.
+	// Draft sets the Draft of some photographs of a log. predictionOf has the predictions of a night's model.
 	Draft(l, photographs Log, night *api.Night, predictionOf func(*Photograph) Prediction)
 
 	// burst returns the labels of the first night, and of one after a change. ask is that of an ordinary night.

@@ -23,6 +23,7 @@ func storedPredictions(predictions map[string]api.Prediction) (map[string]state.
 		}
 		stored[example] = state.Prediction{
 			Model: prediction.Model,
+			Class: prediction.Class,
 			Boxes: lists.Map(prediction.Boxes, func(b api.PredictedBox) state.PredictedBox { return state.PredictedBox(b) }),
 		}
 	}
@@ -32,6 +33,9 @@ func storedPredictions(predictions map[string]api.Prediction) (map[string]state.
 // checkPrediction need not look for NaN or infinity, which JSON cannot express.
 func checkPrediction(example string, prediction api.Prediction) error {
 	names := []string{prediction.Model}
+	if prediction.Class != "" {
+		names = append(names, prediction.Class)
+	}
 	for _, b := range prediction.Boxes {
 		isHuge := slices.ContainsFunc(b.Box[:], func(value float64) bool { return math.Abs(value) > maxCoordinate })
 		if isHuge || b.Box[2] < 0 || b.Box[3] < 0 {
@@ -43,13 +47,16 @@ func checkPrediction(example string, prediction api.Prediction) error {
 	return checkNames("predictions", names...)
 }
 
-// predictionOf converts a prediction from the state's form. It returns nil for nil.
-func predictionOf(stored *state.Prediction) *api.Prediction {
-	if stored == nil {
+// predictionOf returns an example's prediction, or nil. It withholds a class until the example has an answer, because
+// people would accept the wrong ones, and so bias the model's figure.
+func predictionOf(example *state.Example, asksForBoxes bool) *api.Prediction {
+	stored := example.Prediction
+	if stored == nil || (!asksForBoxes && example.Current() == nil) {
 		return nil
 	}
 	return &api.Prediction{
 		Model: stored.Model,
+		Class: stored.Class,
 		Boxes: lists.Map(stored.Boxes, func(b state.PredictedBox) api.PredictedBox { return api.PredictedBox(b) }),
 	}
 }

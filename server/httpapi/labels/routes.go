@@ -130,7 +130,7 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 			Random:     example.Random,
 			HasTask:    example.HasTask,
 			Kept:       example.Published,
-			Prediction: predictionOf(example.Prediction),
+			Prediction: predictionOf(example, out.Boxes),
 		}
 		if label := example.Current(); label != nil {
 			item.Label = labelOf(example.Name, label)
