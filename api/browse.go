@@ -329,10 +329,13 @@ func (c *Client) PreviewSample(ctx context.Context, digest loop.Digest, campaign
 		withOptional(url.Values{}, "campaign", campaign))
 }
 
+// FullSize is the [ThumbnailOptions] Size at which an image keeps all its pixels.
+const FullSize = 65536
+
 // ThumbnailOptions says how to draw a thumbnail.
 type ThumbnailOptions struct {
 	Campaign string `query:"campaign" doc:"Also look among the rejected attempts that this campaign kept for review"`
-	Size     int    `query:"size" minimum:"16" maximum:"2048" default:"256" doc:"The longer side, in pixels. Smaller images keep their size"`
+	Size     int    `query:"size" minimum:"16" maximum:"65536" default:"256" doc:"The longer side, in pixels. Smaller images keep their size"`
 	Labels   string `query:"labels" enum:"on,off" default:"on" doc:"Whether boxes, keypoints and masks are drawn"`
 	Window   int    `query:"window" minimum:"0" maximum:"65536" doc:"For a 16-bit image: the width of the range of values that is shown from black to white. Default: the image's own range"`
 	Level    int    `query:"level" minimum:"0" maximum:"65535" doc:"The centre of that range"`

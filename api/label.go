@@ -60,6 +60,7 @@ type LabelRequest struct {
 	ExpiresAt string         `json:"expires_at,omitempty" format:"date-time"`
 	Erased    int            `json:"erased,omitempty"`
 	Examples  []LabelledItem `json:"examples,omitempty" doc:"In the order of the request. Omitted in lists"`
+	Page      *LabelPage     `json:"page,omitempty" doc:"Set if examples is a page of a list"`
 }
 
 // Label is an answer for one example. Exactly one of Class, None and Annotation is set, unless the example is open.
@@ -87,6 +88,14 @@ type LabelledItem struct {
 	Earlier    []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced, oldest first"`
 }
 
+// LabelCount returns the number of the example's labels, the earlier ones included.
+func (item *LabelledItem) LabelCount() int {
+	if item.Author == "" {
+		return 0
+	}
+	return len(item.Earlier) + 1
+}
+
 // EarlierLabel is a label that a later one has replaced.
 type EarlierLabel struct {
 	Label
@@ -106,6 +115,8 @@ type Labels struct {
 	Overrule bool    `json:"overrule,omitempty" doc:"Replace other authors' labels instead of failing with 409"`
 	Restore  bool    `json:"restore,omitempty" doc:"With overrule: also record an answer that this author gave before, and that another author has replaced. Otherwise it counts as a duplicate"`
 	ID       string  `json:"id,omitempty" maxLength:"128" doc:"An idempotency key: a delayed retry then undoes no newer label"`
+
+	Seen map[string]int `json:"seen,omitempty" doc:"By example: how many labels it had when the author looked at it, the earlier ones included. If that has changed, another answer fails with 409, even for the same author"`
 
 	Exported []string `json:"exported,omitempty" maxItems:"10000" doc:"The examples that were handed out for labelling. Their files outlive their dataset version, so that late answers count"`
 	AsTasks  bool     `json:"as_tasks,omitempty" doc:"Whether a labelling tool has received the exported examples as tasks"`

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/image/draw"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
@@ -67,6 +68,20 @@ func Draw(members []loop.Member, options Drawing) (image.Image, error) {
 		return img, nil
 	}
 	return annotated(img, m.Ext, members, options.Missed), nil
+}
+
+// OriginalJPEG returns a sample's only image if that is a JPEG file, and otherwise nil. A browser shows it as [Draw]
+// does, and it is far smaller than a PNG of its pixels.
+func OriginalJPEG(members []loop.Member) []byte {
+	images := lists.Filter(members, func(m loop.Member) bool { return imagefile.HasExtension(m.Ext) })
+	if len(images) != 1 {
+		return nil
+	}
+	file, err := imagefile.Open(images[0].Bytes, loop.MaxPixels)
+	if err != nil || file.Problem != nil || file.Format != "jpeg" {
+		return nil
+	}
+	return images[0].Bytes
 }
 
 // drawFrame draws a clip, a volume or an array. A CT has a window of its own.

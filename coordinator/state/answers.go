@@ -74,7 +74,8 @@ func (a *Answers) Content() loop.Digest {
 	hash := sha256.New()
 	hash.Write([]byte("hone/answers/1"))
 	for _, e := range a.Examples {
-		hash.Write(must(encoding.Marshal(ExampleAnswer{e.Name, e.Label.Answer, e.Label.StartedFrom})))
+		answer := ExampleAnswer{Example: e.Name, Answer: e.Label.Answer, StartedFrom: e.Label.StartedFrom}
+		hash.Write(must(encoding.Marshal(answer)))
 	}
 	return loop.Digest(hash.Sum(nil))
 }

@@ -68,6 +68,9 @@ type ExampleAnswer struct {
 	Answer  Answer `cbor:"2,keyasint"`
 	// StartedFrom is as in [Label].
 	StartedFrom string `cbor:"3,keyasint,omitempty"`
+	// Seen, if set, is the number of labels that the example must have for the answer to be added. It keeps people who
+	// share an author's name from replacing each other's labels unnoticed.
+	Seen *int `cbor:"4,keyasint,omitempty"`
 }
 
 // LabelsRecorded is the result of RecordLabels.
@@ -445,6 +448,10 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 				recorded++
 			}
 			continue
+		case a.Seen != nil && *a.Seen != len(example.Labels):
+			return 0, refused(Conflict, field, "example %q has %s, but the author has seen %d; nothing was recorded",
+				a.Example, humanize.Count(len(example.Labels), "label"), *a.Seen).
+				remedy("look at its current label, and answer again")
 		case isAnothers && isQueued && c.keepsCorrections(version) && example.hasGiven(&label):
 			continue // a queue's project in Label Studio keeps exporting an answer that someone else has corrected
 		case isAnothers && !c.Overrule:

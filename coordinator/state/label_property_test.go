@@ -76,7 +76,8 @@ func (m *labelMachine) post(t *rapid.T) {
 	for _, example := range rapid.SliceOfN(exampleNames, 1, 2).Draw(t, "examples") {
 		answer := drawOne(t, "answer", Answer{}, Answer{Class: "nut"}, Answer{Class: "bolt"}, Answer{Annotation: "[]"})
 		model := drawOne(t, "started from", "", "m@1", "m@2")
-		c.Answers = append(c.Answers, ExampleAnswer{Example: example, Answer: answer, StartedFrom: model})
+		seen := drawOne(t, "seen", nil, nil, new(0), new(1))
+		c.Answers = append(c.Answers, ExampleAnswer{Example: example, Answer: answer, StartedFrom: model, Seen: seen})
 	}
 
 	m.sent = append(m.sent, c)
@@ -195,6 +196,9 @@ func (m *labelModel) record(c *RecordLabels) (accepted bool) {
 			if current.Author != c.Author && !c.Overrule {
 				return false
 			}
+		}
+		if a.Seen != nil && *a.Seen != len(next[a.Example]) {
+			return false
 		}
 		label := Label{Answer: a.Answer, Author: c.Author, StartedFrom: a.StartedFrom}
 		next[a.Example] = append(slices.Clone(next[a.Example]), label)

@@ -75,6 +75,8 @@ const (
 	RollingOut = 13
 	// PostingEpochs adds Append.OfEpochs.
 	PostingEpochs = 13
+	// GuardingLabels adds ExampleAnswer.Seen.
+	GuardingLabels = 13
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -115,6 +117,7 @@ func checkVersion(what string, version byte, known int) error {
 // newest field that it sets. A test checks every field against testdata/versions.txt.
 func (c *Command) RequiredVersion() int {
 	hasStartedFrom := func(a ExampleAnswer) bool { return a.StartedFrom != "" }
+	hasSeen := func(a ExampleAnswer) bool { return a.Seen != nil }
 	switch {
 	case c.RecordLabels != nil && (len(c.RecordLabels.Exported) > 0 || c.RecordLabels.AsTasks),
 		c.Import != nil && c.Import.AwaitedOf != 0:
@@ -129,6 +132,8 @@ func (c *Command) RequiredVersion() int {
 		return RollingOut
 	case c.Append != nil && c.Append.OfEpochs:
 		return PostingEpochs
+	case c.RecordLabels != nil && slices.ContainsFunc(c.RecordLabels.Answers, hasSeen):
+		return GuardingLabels
 	}
 	return MinimumVersion
 }

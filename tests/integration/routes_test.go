@@ -182,7 +182,7 @@ var programRoutes = []string{
 	"GET /v1/fleet", "GET /v1/workers/{name}", "GET /v1/disk",
 	"GET /v1/campaigns/{name}/rates", "GET /v1/campaigns/{name}/pass-rates", "GET /v1/campaigns/{name}/coverage", "GET /v1/campaigns/{name}/accuracy",
 	"GET /v1/campaigns/{name}/samples", "GET /v1/samples/{digest}/preview", "GET /v1/samples/{digest}/thumbnail", "GET /v1/samples/{digest}/clip",
-	"POST /v1/spaces/{name}/label-requests", "POST /v1/datasets/{name}/answers",
+	"POST /v1/spaces/{name}/label-requests", "POST /v1/spaces/{name}/label-requests/{request}/reservations", "POST /v1/datasets/{name}/answers",
 	"POST /v1/datasets", "POST /v1/datasets/{name}/import", "POST /v1/lake/collect", "GET /v1/campaigns/{name}/rounds/{number}/canonical", "GET /healthz", "GET /readyz", "GET /metrics", "GET /v1/demand", "GET /v1/sql"}
 
 // openAPI is the document by which a server describes its routes.

@@ -152,7 +152,8 @@ func (c *routes) renderCached(
 	}
 
 	result, err := render(members)
-	if err == nil {
+	isOversized := err == nil && key.drawing.Size == api.FullSize && sizeOf(result) > maxCacheBytes/8
+	if err == nil && !isOversized { // it would evict many thumbnails
 		c.pictures.Put(key, result, sizeOf(result))
 	}
 	return result, err
@@ -194,6 +195,10 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 		Frame:    in.Frame,
 	}
 	found, err := c.renderCached(ctx, in.Digest, in.Campaign, renderKey{drawing: drawing}, func(members []loop.Member) (*picture, error) {
+		if original := report.OriginalJPEG(members); original != nil && drawing.NoLabels && in.Size == api.FullSize {
+			return &picture{encoded: original}, nil
+		}
+
 		drawn, err := report.Draw(members, drawing)
 		if err != nil {
 			return nil, invalid.Errorf("digest", "its image cannot be shown: %s", err)

@@ -65,7 +65,8 @@ func Register(to huma.API, s *route.Server) {
 	o := route.Get("/v1/samples/{digest}/thumbnail", "sample-thumbnail",
 		"Draw a sample's image with its labels", "Samples", api.RoleViewer)
 	o = route.Streams(o, pngType,
-		"A PNG, or a JPEG if the image is opaque and fills a thumbnail of at most 512 pixels")
+		"A PNG, or a JPEG if the image is opaque and fills a thumbnail of at most 512 pixels. At the largest size and "+
+			"without labels, a JPEG file is returned as it is")
 	o.Responses["200"].Content[jpegType] = o.Responses["200"].Content[pngType]
 	huma.Register(to, o, c.thumbnail)
 

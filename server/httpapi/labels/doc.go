@@ -4,6 +4,9 @@
 // checks whatever depends on earlier requests and labels, and so resolves races between authors. Package deletions
 // erases them.
 //
+// Pages read a request in filtered lists, and reserve its open examples. Reservations and the comparisons of answers
+// with predictions are only in memory.
+//
 // A request for a dataset version is checked against that version's examples, which only the view knows. Its answers
 // are published on demand, with copies of their examples' files: see [Publish].
 //

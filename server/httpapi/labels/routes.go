@@ -14,18 +14,23 @@ import (
 	"hone/api/queuename"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
 // routes is the receiver of the package's handlers.
-type routes struct{ *route.Server }
+type routes struct {
+	*route.Server
+	comparisons  comparisonCache
+	reservations reservations
+}
 
 const maxAnnotationBytes = 1 << 20
 
 // Register adds the routes for labelling.
 func Register(to huma.API, s *route.Server) {
-	c := &routes{s}
+	c := &routes{Server: s}
 
 	const tag = "Labels"
 
@@ -39,6 +44,12 @@ func Register(to huma.API, s *route.Server) {
 			"Get a label request", tag, api.RoleViewer),
 		"The name DATASET@queue returns the unexpired requests for all versions of a dataset as one, newest first. "+
 			"Their examples are named EXAMPLE@DATASET@VERSION.")
+
+	route.Add(to, c, c.reserve,
+		route.Post("/v1/spaces/{name}/label-requests/{request}/reservations", "reserve-example",
+			"Reserve the next example to label", tag, api.RoleReviewer),
+		"People who label at the same time thus get different examples. A reservation blocks no answer, and ends after",
+		"five minutes or with a change of the leader.")
 
 	list := route.Get("/v1/label-requests", "list-label-requests",
 		"List label requests", tag, api.RoleViewer)
@@ -102,56 +113,90 @@ type showRequest struct {
 	route.Named
 	Request string `path:"request" example:"loop@3"`
 	Expired bool   `query:"expired" doc:"For a queue: also return the examples and classes of its expired requests"`
+	api.LabelFilter
+}
+
+// findRequest returns a space's labelling and its request of a name. A queue has the requests that have not expired at
+// a time, in Unix microseconds.
+func (c *routes) findRequest(
+	ctx context.Context, space, name string, now int64,
+) (*state.Labelling, *state.LabelRequest, error) {
+	var labelling state.Labelling
+	c.View(ctx, func(s *state.State) { labelling = s.Labelling(space) })
+	request := labelling.Request(name)
+	if dataset, isQueue := queuename.Dataset(name); request == nil && isQueue {
+		request = labelling.Queue(dataset, now)
+	}
+	if request == nil {
+		return nil, nil, loop.NotFound("request", "space %q has no label request %q", space, name)
+	}
+	return &labelling, request, nil
 }
 
 func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, error) {
-	var labelling state.Labelling
-	c.View(ctx, func(s *state.State) { labelling = s.Labelling(in.Name) })
 	now := time.Now().UnixMicro()
-	request := labelling.Request(in.Request)
-	listed := request // the request whose examples and classes are returned
-	if dataset, isQueue := queuename.Dataset(in.Request); request == nil && isQueue {
-		request = labelling.Queue(dataset, now)
-		listed = request
-		if in.Expired {
-			listed = labelling.Queue(dataset, 0)
-		}
-	}
-	if request == nil {
-		return api.LabelRequest{}, loop.NotFound("request", "space %q has no label request %q", in.Name, in.Request)
+	labelling, request, err := c.findRequest(ctx, in.Name, in.Request, now)
+	if err != nil {
+		return api.LabelRequest{}, err
 	}
 
-	out := summary(&labelling, request, now)
-	out.Classes = listed.Classes
+	listed := request // the request whose examples are returned
+	isQueue := labelling.Request(in.Request) == nil
+	if isQueue && (in.Expired || in.List != "") {
+		listed = labelling.Queue(request.Dataset, 0)
+	}
+
+	out := summary(labelling, request, now)
+	if in.Expired || len(request.Examples) == 0 { // the answers of an empty queue can still be corrected
+		out.Classes = listed.Classes
+	}
+
+	if in.List != "" {
+		all := listing{
+			Labelling:    labelling,
+			open:         openPositions(labelling, request, now),
+			all:          listed.Examples,
+			asksForBoxes: out.Boxes,
+			comparisons:  c.comparisons.update(labelling, listed.Examples, out.Boxes),
+		}
+		out.Examples, out.Page = all.page(&in.LabelFilter)
+		return out, nil
+	}
+
 	for _, position := range listed.Examples {
-		example := &labelling.Examples[position]
-		item := api.LabelledItem{
-			Label:      api.Label{Example: example.Name},
-			Random:     example.Random,
-			HasTask:    example.HasTask,
-			Kept:       example.Published,
-			Prediction: predictionOf(example, out.Boxes),
-		}
-		if label := example.Current(); label != nil {
-			item.Label = labelOf(example.Name, label)
-			item.Author = label.Author
-			item.StatedAuthor = label.StatedAuthor
-			item.At = route.RFC3339(label.At)
-			for _, earlier := range example.Labels[:len(example.Labels)-1] {
-				item.Earlier = append(item.Earlier, api.EarlierLabel{
-					Label:        labelOf(example.Name, &earlier),
-					Author:       earlier.Author,
-					StatedAuthor: earlier.StatedAuthor,
-				})
-			}
-		}
-
-		// An erased example has no name.
-		if example.Name != "" {
-			out.Examples = append(out.Examples, item)
+		if example := &labelling.Examples[position]; example.Name != "" { // an erased example has no name
+			out.Examples = append(out.Examples, itemOf(example, out.Boxes))
 		}
 	}
 	return out, nil
+}
+
+// itemOf converts an example from the state's form.
+func itemOf(example *state.Example, asksForBoxes bool) api.LabelledItem {
+	item := api.LabelledItem{
+		Label:      api.Label{Example: example.Name},
+		Random:     example.Random,
+		HasTask:    example.HasTask,
+		Kept:       example.Published,
+		Prediction: predictionOf(example, asksForBoxes),
+	}
+	label := example.Current()
+	if label == nil {
+		return item
+	}
+
+	item.Label = labelOf(example.Name, label)
+	item.Author = label.Author
+	item.StatedAuthor = label.StatedAuthor
+	item.At = route.RFC3339(label.At)
+	for _, earlier := range example.Labels[:len(example.Labels)-1] {
+		item.Earlier = append(item.Earlier, api.EarlierLabel{
+			Label:        labelOf(example.Name, &earlier),
+			Author:       earlier.Author,
+			StatedAuthor: earlier.StatedAuthor,
+		})
+	}
+	return item
 }
 
 // labelOf converts a label from the state's form.
@@ -251,8 +296,18 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsR
 		if err != nil {
 			return out, err
 		}
-		command.Answers = append(command.Answers,
-			state.ExampleAnswer{Example: label.Example, Answer: answer, StartedFrom: label.StartedFrom})
+		stored := state.ExampleAnswer{Example: label.Example, Answer: answer, StartedFrom: label.StartedFrom}
+		if seen, isGuarded := in.Body.Seen[label.Example]; isGuarded {
+			stored.Seen = &seen
+		}
+		command.Answers = append(command.Answers, stored)
+	}
+
+	isAnswered := lists.Set(lists.Map(in.Body.Labels, func(label api.Label) string { return label.Example }))
+	for _, example := range lists.SortedKeys(in.Body.Seen) {
+		if !isAnswered[example] {
+			return out, invalid.Errorf("seen", "labels has no example %.80q", example).WithRemedy("use the same names in both")
+		}
 	}
 
 	event, err := c.Node.Propose(ctx, state.Command{RecordLabels: command})
