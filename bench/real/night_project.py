@@ -94,7 +94,7 @@ class Project:
     def _answer(self, night: int) -> None:
         """Labels the requested photographs that have waited long enough, by sorting their folder."""
         for file in list((self._results / "to-label").glob("*" + self.world.suffix)):
-            if self._arrivals.setdefault(file.name, night) + self.delay <= night + 1:
+            if self._arrivals.setdefault(digest_of(file.read_bytes()), night) + self.delay <= night + 1:
                 folder = file.parent / self._truth[file.read_bytes()]
                 file.rename((folder if folder.exists() else file.parent / "none of these") / file.name)
 

@@ -131,14 +131,11 @@ func (q *labelQueue) offerForSorting(
 		return err
 	}
 
-	paths := map[string]string{}
-	for _, p := range open {
-		paths[p.Example] = p.Path
-	}
-	if err := q.sorting().Offer(lists.SortedValues(paths), classes); err != nil {
+	if err := q.sorting().Offer(open, classes); err != nil {
 		return err
 	}
-	if err := q.ws.Client.RecordExport(ctx, q.name, "a night", lists.SortedKeys(paths), false /* asTasks */); err != nil {
+	examples := lists.Map(open, func(p *plan.Photograph) string { return p.Example })
+	if err := q.ws.Client.RecordExport(ctx, q.name, "a night", examples, false /* asTasks */); err != nil {
 		q.ws.Warnf("The photographs in to-label may expire before they are sorted: %v.", err)
 	}
 	return nil

@@ -26,7 +26,7 @@ func (p *nightProject) useSharedServer() *api.Client {
 
 // toLabel returns the files that wait to be sorted.
 func (p *nightProject) toLabel() []string {
-	files, _ := filepath.Glob(filepath.Join(p.dir, "hone-results/to-label/*_*.*"))
+	files, _ := filepath.Glob(filepath.Join(p.dir, "hone-results/to-label/*.*"))
 	return files
 }
 
@@ -61,6 +61,9 @@ func TestSortedLabelsSurviveWhatPeopleDoToTheFolder(t *testing.T) {
 	p.play(1, "sound", api.NightPromoted, "sound")
 	files := p.toLabel()
 	dir := filepath.Dir(files[0])
+	if !exists(filepath.Join(p.dir, "camera", dayOfNight(1), filepath.Base(files[0]))) {
+		t.Errorf("no photograph is called like the copy %s", files[0])
+	}
 	if info, err := os.Stat(filepath.Join(dir, "a")); err != nil || info.Mode()&0o060 == 0o040 {
 		t.Errorf("the folder's group may read it, but not sort: %v", err)
 	}
@@ -70,13 +73,15 @@ func TestSortedLabelsSurviveWhatPeopleDoToTheFolder(t *testing.T) {
 	p.sortInto(files[1], "B")
 	noError(t, os.Truncate(p.sortInto(files[2], "a"), 5000)) // a viewer has saved it again
 	unknown := p.sortInto(files[3], "c")
+	foreign := filepath.Join(dir, "b", filepath.Base(files[4])) // another photograph of the same name
+	writeProjectFile(t, dir, "b/"+filepath.Base(foreign), "other pixels")
 	writeProjectFile(t, dir, "a/Thumbs.db", "previews")
 	noError(t, os.RemoveAll(filepath.Join(p.dir, ".hone")))
 	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(2))
 
 	requireOutput(t, stdout, "0 new photographs", "3 real labels", `"c" is none of the classes`, "To add it")
-	if strings.Count(stdout, "Warning") != 1 || !exists(unknown) {
-		t.Errorf("only the file of the unknown class must stay, with a warning:\n%s", stdout)
+	if strings.Count(stdout, "Warning") != 2 || !exists(unknown) || !exists(foreign) {
+		t.Errorf("only the foreign file and that of the unknown class must stay, each with a warning:\n%s", stdout)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 
 	"golang.org/x/text/unicode/norm"
@@ -18,15 +17,13 @@ import (
 	"hone/api"
 	"hone/api/queuename"
 	"hone/dataio/importing"
-	"hone/dataio/importing/folder"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/sample"
-	"hone/media/imagefile"
-	"hone/runner/project"
+	"hone/runner/night/plan"
 )
 
 const (
@@ -36,8 +33,8 @@ const (
 	sortingAuthor = "a sorted folder"
 )
 
-// Sorting is a folder in which people label photographs by moving each into the folder of its class. It has no state: the
-// server's digests say which example a file is, so the labels survive the loss of any other file.
+// Sorting is a folder in which people label photographs by moving each into the folder of its class. The server's
+// digests say which example a file is, so the label of an unchanged copy survives the loss of any other file.
 type Sorting struct{ Dir string }
 
 // Queue is the label queue for which a [Sorting] has copies.
@@ -54,18 +51,45 @@ func DigestOfFile(path string) (string, error) {
 	return fmt.Sprintf("%x", sha256.Sum256(content)), err
 }
 
-// Offer copies files of [Images] into the folder.
-func (s *Sorting) Offer(paths, classes []string) error {
+// Offer copies photographs of [Images] into the folder, under their own file names. Those that share a name with each
+// other, or with a file that is there, get a longer one.
+func (s *Sorting) Offer(photographs []*plan.Photograph, classes []string) error {
 	err := makeSharedDir(s.Dir)
 	for _, class := range append(slices.Clip(classes), noneFolder) {
 		if filepath.IsLocal(class) && filepath.Base(class) == class {
 			err = errors.Join(err, makeSharedDir(filepath.Join(s.Dir, class)))
 		}
 	}
-	for _, path := range paths {
-		if target := filepath.Join(s.Dir, filepath.Base(path)); !project.Exists(target) {
-			err = errors.Join(err, filetree.Copy(path, target))
+
+	present := s.names()
+	index := s.readIndex(present)
+	isOffered := lists.Set(lists.Map(present, index.sampleOf))
+	missing := lists.Filter(photographs, func(p *plan.Photograph) bool { return !isOffered[keyOf(p.Digest)] })
+
+	uses := map[key]int{} // by name
+	for _, name := range present {
+		uses[nameKey(name)]++
+	}
+	for _, p := range missing {
+		for _, name := range copyNames(p) {
+			uses[nameKey(name)]++
 		}
+	}
+
+	sources := map[string]string{} // by name
+	for _, p := range missing {
+		names := copyNames(p)
+		name, isUnique := lists.First(names, func(name string) bool { return uses[nameKey(name)] == 1 })
+		if !isUnique {
+			name = names[len(names)-1]
+		}
+		sources[name] = p.Path
+		index[nameKey(name)] = keyOf(p.Digest)
+	}
+
+	err = errors.Join(err, s.writeIndex(index))
+	for name, source := range sources {
+		err = errors.Join(err, filetree.Copy(source, filepath.Join(s.Dir, name)))
 	}
 	return err
 }
@@ -93,9 +117,6 @@ func MentionSorting(steps []api.LoopStep, dataset, folder string) {
 	}
 }
 
-// copyName matches the name that [Images] gives a copy. Its group is the start of the sample's digest.
-var copyName = regexp.MustCompile(`\d{4}-\d\d-\d\d_([0-9a-f]{16})`)
-
 // placedFile is a file in the folder.
 type placedFile struct {
 	// name is relative to the folder. class is the name of its subfolder, or "" if it has not been sorted.
@@ -109,7 +130,7 @@ type placedFile struct {
 // collection is one call of [Sorting.Collect].
 type collection struct {
 	Queue
-	dir string
+	*Sorting
 	// classes has those of all requests, and noneFolder. isOpen has an entry for each example of all requests.
 	classes []string
 	isOpen  map[string]bool
@@ -120,10 +141,12 @@ type collection struct {
 // Collect records the labels of the sorted copies, and deletes the copies that need no label any more. It never deletes
 // another file, and no file makes it fail. It returns warnings about the files that it cannot use.
 func (s *Sorting) Collect(ctx context.Context, queue Queue) (warnings []string, _ error) {
-	c := &collection{Queue: queue, dir: s.Dir, unused: map[string][]string{}}
+	c := &collection{Queue: queue, Sorting: s, unused: map[string][]string{}}
 	if err := c.run(ctx); err != nil {
 		return nil, err
 	}
+	_ = s.writeIndex(s.readIndex(s.names())) // drops the deleted copies; the next night tries again
+
 	for _, reason := range lists.SortedKeys(c.unused) {
 		warnings = append(warnings, fmt.Sprintf("In %s, the night cannot use %s: %s.", s.Dir,
 			humanize.List(humanize.Abbreviate(c.unused[reason], maxShown)), reason))
@@ -139,7 +162,7 @@ func (c *collection) leave(reason string, placed ...placedFile) {
 
 func (c *collection) remove(placed ...placedFile) {
 	for _, file := range placed {
-		if err := os.Remove(filepath.Join(c.dir, file.name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Remove(filepath.Join(c.Dir, file.name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			c.leave("it is no longer needed, but cannot be deleted", file)
 		}
 	}
@@ -188,30 +211,35 @@ func (c *collection) run(ctx context.Context) error {
 
 const notAsked = "no night on this server has asked for it. Move it to the folder under the key labels, or delete it"
 
-// list returns the folder's files, without those that hone import skips.
+// list reads the folder's files.
 func (c *collection) list() (placed []placedFile) {
-	entries := func(dir string) []fs.DirEntry { return filetree.Entries(filepath.Join(c.dir, dir)) }
-	_ = folder.Walk(tree{root: c.dir, list: entries}, func(name string) error { // the folder may be missing
-		file := placedFile{name: name}
+	names := c.names()
+	index := c.readIndex(names)
+	for _, name := range names {
+		file := placedFile{name: name, named: index.sampleOf(name)}
 		if dir := filepath.Dir(name); dir != "." {
 			file.class = dir
 		}
-		content, err := importing.ReadPhotograph(filepath.Join(c.dir, name))
+		content, err := importing.ReadPhotograph(filepath.Join(c.Dir, name))
 		if err != nil {
 			c.leave("it "+err.Error(), file)
-			return nil //nolint:nilerr // the other files count
+			continue
 		}
 
 		members := []loop.Member{{Ext: extensionOf(name), Bytes: content}}
 		digest, _ := sample.SampleDigest(members) // a file with an invalid extension is no copy
 		file.content = keyOf(digest)
-		if match := copyName.FindStringSubmatch(filepath.Base(name)); match != nil && imagefile.HasExtension(name) {
-			file.named = parseKey(match[1])
-		}
 		file.isErased = c.IsErased(members)
 		placed = append(placed, file)
-		return nil
-	})
+	}
+
+	// Cameras reuse names. Beside the unchanged copy, another file of its name may be a different photograph.
+	isUnchanged := lists.Set(lists.Map(placed, func(f placedFile) key { return f.content }))
+	for i, file := range placed {
+		if file.content != file.named && isUnchanged[file.named] && !digestName.MatchString(filepath.Base(file.name)) {
+			placed[i].named = 0
+		}
+	}
 	return placed
 }
 
