@@ -1,162 +1,204 @@
 package web
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"net/url"
-	"path"
 	"slices"
-	"strconv"
-	"strings"
 
 	"hone/api"
 	"hone/api/queuename"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/verdicts"
 )
 
-// classKeys are the keyboard shortcuts of a request's first classes. The page's other controls have 0, b, j and u.
-const classKeys = "123456789acdefghiklmnopqrstvwxyz"
+// The page of a label request has these query parameters. Examples are given by their [api.ExampleID].
+//
+//	list, q, class, model   a list, and its filters. Without list and show, the page leads to the next open example
+//	show                    the example to show instead of the list
+//	skip, then              the open example that the visitor gives back, and the one to continue with
+//	last                    the example that the visitor has just answered
+//	refused                 the visitor's answer to the shown example, which another answer has preceded
+//	shared                  set if the shown example was reserved for another visitor too
 
-// labelsView is a label request, with one example shown. An example is open until it has a label.
+const (
+	// photographsPage is the number of examples in a list. Each is decoded in full on the first visit.
+	photographsPage = 24
+	// noneAnswer stands for the answer "none of these" in a URL, unless a class has that name.
+	noneAnswer = "(none)"
+)
+
+// labelsView is a label request or a queue, with a list of its examples or with one of them.
 type labelsView struct {
 	api.LabelRequest
-	// Item is nil if every example has a label. Sample is nil if Hone does not have the item's files.
-	Item     *api.LabelledItem
-	Sample   *shownSample
-	CanLabel bool
 	// IsQueue is set if the request stands for the whole queue of a dataset.
-	IsQueue bool
-	// Skip is the URL of the next open example, and Last that of the example whose label led here. The form is posted
-	// to Action.
-	Skip, Last, Action string
-	// Photographs replaces the item and its form if the request asks for boxes.
-	Photographs *boxesView
-}
+	IsQueue, CanLabel bool
+	// List names the current list, and Lists links to all. StartURL leads to the next open example.
+	List     string
+	Lists    []link
+	StartURL string
+	Keys     labelKeys
+	Display  display
+	// Last is the example that the visitor has just answered, or nil.
+	Last *photograph
 
-// Key returns the keyboard shortcut of class i, or "".
-func (labelsView) Key(i int) string {
-	if i >= len(classKeys) {
-		return ""
-	}
-	return classKeys[i : i+1]
+	// Shown is nil on the page of a list, which has the remaining fields.
+	Shown   *shownPhotograph
+	Grid    photographGrid
+	Filters filters
+	Pager   pager
+	// IsFiltered is set if the list leaves examples out.
+	IsFiltered bool
 }
 
 func labelsURL(space, request string) string {
 	return "/labels/" + url.PathEscape(space) + "/" + url.PathEscape(request)
 }
 
-// loadLabels shows the example with the number in the parameter show, or else the first open one after the number in
-// after. URLs have numbers, from 1, because names may be personal and URLs are logged.
+// newLabelsView reads a page of a request's examples.
+func (r *request) newLabelsView(space, name string, filter api.LabelFilter) (*labelsView, error) {
+	request, err := r.API.ListLabels(r.Context(), space, name, filter)
+	if err != nil {
+		return nil, err
+	}
+	if request.Page == nil {
+		return nil, fmt.Errorf("the leader has not been upgraded yet: %w", loop.ErrUnavailable)
+	}
+	return &labelsView{LabelRequest: request, IsQueue: name == queuename.Of(request.Dataset), List: filter.List}, nil
+}
+
 func loadLabels(r *request) (page, error) {
-	request, err := r.API.LabelRequest(r.Context(), r.PathValue("space"), r.PathValue("request"))
+	v, err := r.readLabels()
 	if err != nil {
 		return page{}, err
 	}
 
-	v := labelsView{LabelRequest: request, IsQueue: request.Name == queuename.Of(request.Dataset)}
-	v.CanLabel = r.can(api.RoleReviewer) && r.owns("space", v.Space, "")
-	if last := r.query("last"); last != "" {
-		v.Last = r.with("show", last, "after", "", "last", "")
+	v.CanLabel = r.canLabel(v.Space)
+	v.Keys = newLabelKeys(v.Classes)
+	if v.CanLabel && !v.Boxes && v.Open > 0 {
+		v.StartURL = r.labelsURLWith("list", "", "q", "", "class", "", "model", "", "last", "")
 	}
 
-	if v.Boxes {
-		v.Photographs, err = r.loadBoxes(&v)
-	} else if index := v.shownIndex(r); index >= 0 {
-		// Skipping and labelling both lead to the next open example.
-		number := strconv.Itoa(index + 1)
-		v.Item = &v.Examples[index]
-		v.Skip = r.with("after", number, "show", "", "last", "")
-		v.Action = r.with("after", number, "show", "", "last", number)
-		v.Sample, err = r.importedSample(&v)
+	// An update must not reserve an example, since the visitor may have left the screen.
+	isEntry := r.query("list") == "" && r.query("show") == "" && !r.Live
+	if isEntry && v.StartURL != "" && !r.API.Stale {
+		next, err := r.reserveNext("last", r.query("last"))
+		return page{Redirect: next}, err
+	}
+	if isEntry && v.Boxes && v.Open == 0 {
+		return page{Redirect: r.with("list", api.LabelsAnswered)}, nil
 	}
 
-	return page{
+	p := page{
 		Title:   "Labels for " + v.Name,
 		JSON:    fmt.Sprintf("/v1/spaces/%s/label-requests/%s/examples", v.Space, v.Name),
 		Command: command("label", "list"),
 		Data:    v,
-	}, err
+	}
+	if err := r.findLastAnswer(v); err != nil {
+		return page{}, err
+	}
+	if r.query("show") == "" {
+		return p, r.listPhotographs(v)
+	}
+	p.Script = "labels.js"
+	return p, r.showPhotograph(v)
 }
 
-// shownIndex returns the index of the example to show, or -1. An invalid number counts as none.
-func (v *labelsView) shownIndex(r *request) int {
-	show, _ := strconv.Atoi(r.query("show"))
-	if show >= 1 && show <= len(v.Examples) {
-		return show - 1
+// readLabels reads the examples that the URL selects: a page of a list, or the neighbours of the shown example.
+func (r *request) readLabels() (*labelsView, error) {
+	filter := api.LabelFilter{
+		List:   cmp.Or(r.query("list"), api.LabelsOpen),
+		Search: r.query("q"),
+		Class:  r.URL.Query().Get("class"),
+		Model:  r.query("model"),
+		ID:     r.query("show"),
+		Offset: r.offset(),
+		Limit:  photographsPage,
+	}
+	if filter.ID != "" {
+		filter.Limit = 2 + preloaded // with the previous one, and the shown one
 	}
 
-	after, _ := strconv.Atoi(r.query("after"))
-	after = min(max(after, 0), len(v.Examples))
-	isOpen := func(item api.LabelledItem) bool { return item.Author == "" }
-	if i := slices.IndexFunc(v.Examples[after:], isOpen); i >= 0 {
-		return after + i
+	v, err := r.newLabelsView(r.PathValue("space"), r.PathValue("request"), filter)
+	if err != nil || !v.meansNone(filter.Class) {
+		return v, err
 	}
-	return slices.IndexFunc(v.Examples, isOpen) // start again with those that were skipped
+	filter.Class = ""
+	filter.None = true
+	return r.newLabelsView(v.Space, v.Name, filter)
 }
 
-// isQueued reports whether the examples have the names of [queuename.Example].
-func (v *labelsView) isQueued() bool { return v.IsQueue || v.Version != 0 }
-
-// sampleQuery returns the query for the digests of some examples. A queued example is of one version, and any other of
-// the latest version that has it.
-func (v *labelsView) sampleQuery(schema string, examples []string) string {
-	if v.isQueued() {
-		copies := []string{queuename.Answers(v.Dataset, false), queuename.Answers(v.Dataset, true), queuename.Awaited(v.Dataset)}
-		return queries.Text("queued_samples", schema, v.Dataset, copies, examples)
-	}
-
-	// An import drops a file's extension.
-	stems := lists.Map(examples, func(name string) string { return strings.TrimSuffix(name, path.Ext(name)) })
-	return queries.Text("imported_samples", schema, v.Dataset, examples, stems)
+// meansNone reports whether an answer in a URL is "none of these".
+func (v *labelsView) meansNone(answer string) bool {
+	return answer == noneAnswer && !slices.Contains(v.Classes, noneAnswer)
 }
 
-// findSamples returns the digests of those of a request's examples that Hone has, by name.
-func (r *request) findSamples(v *labelsView, examples []string) (map[string]loop.Digest, error) {
-	s, err := r.tables(r.Context(), v.Space)
-	if err != nil || len(examples) == 0 {
+// labelsURLWith is like [request.with], and also drops the parameters that concern one example.
+func (r *request) labelsURLWith(pairs ...string) string {
+	dropped := []string{"show", "", "skip", "", "then", "", "refused", "", "shared", "", "frame", "", "wait", ""}
+	return r.with(append(dropped, pairs...)...)
+}
+
+// findExample returns an example of the page's request with its current label, or nil.
+func (r *request) findExample(id string) (*api.LabelledItem, error) {
+	filter := api.LabelFilter{List: api.LabelsOpen, ID: id, Limit: 1}
+	v, err := r.newLabelsView(r.PathValue("space"), r.PathValue("request"), filter)
+	if err != nil {
 		return nil, err
 	}
+	return v.Page.Found, nil
+}
 
-	type row struct {
-		Name   string
-		Digest loop.Digest
+// findLastAnswer sets v.Last. Its link returns to the shown example after a correction.
+func (r *request) findLastAnswer(v *labelsView) error {
+	id := r.query("last")
+	if id == "" {
+		return nil
 	}
-	query := v.sampleQuery(s.Schema, examples)
-	return cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) (map[string]loop.Digest, error) {
-		rows, err := verdicts.Rows[row](ctx, &s, query)
-		digests := map[string]loop.Digest{}
-		for _, found := range rows {
-			digests[found.Name] = found.Digest
+	item, err := r.findExample(id)
+	if item == nil || item.Author == "" {
+		return err
+	}
+
+	v.Last = v.newPhotograph(item)
+	v.Last.URL = r.labelsURLWith("show", id, "then", cmp.Or(r.query("then"), r.query("show")), "last", "")
+	return nil
+}
+
+// listPhotographs completes the page of a list.
+func (r *request) listPhotographs(v *labelsView) error {
+	linkTo := func(text, list string, count int) link {
+		target := r.labelsURLWith("list", list, "last", "")
+		if list == api.LabelsOpen {
+			target = r.labelsURLWith("list", list, "last", "", "class", "")
 		}
-		return digests, err
-	})
-}
-
-// importedSample returns the sample of the view's item, or nil if Hone does not have it.
-func (r *request) importedSample(v *labelsView) (*shownSample, error) {
-	digests, err := r.findSamples(v, []string{v.Item.Example})
-	digest, exists := digests[v.Item.Example]
-	if err != nil || !exists {
-		return nil, err
+		return link{Text: text, URL: target, Count: count, Current: list == v.List}
 	}
-	return r.showSample(v.Item.Example, digest)
-}
-
-// recordLabel handles the form of a label. The query of its URL, labelsView.Action, selects the next example.
-func recordLabel(r *request) (result, error) {
-	space := r.PathValue("space")
-	label := api.Label{
-		Example: r.PostFormValue("example"),
-		Class:   r.PostFormValue("class"),
-		None:    r.PostFormValue("none") != "",
+	v.Lists = []link{linkTo("Open", api.LabelsOpen, v.Open), linkTo("Answered", api.LabelsAnswered, v.Page.Answered)}
+	if v.Page.Compared > 0 || v.List == api.LabelsWrong {
+		v.Lists = append(v.Lists, linkTo("Wrong", api.LabelsWrong, v.Page.Wrong))
 	}
-	_, err := r.API.RecordLabels(r.Context(), space, api.Labels{
-		Labels:   []api.Label{label},
-		Author:   r.steer().Author,
-		Overrule: r.PostFormValue("overrule") != "",
-		Restore:  r.PostFormValue("restore") != "",
-	})
-	return result{Next: labelsURL(space, r.PathValue("request")) + "?" + r.URL.Query().Encode(), Leave: true}, err
+
+	class := r.URL.Query().Get("class")
+	v.IsFiltered = class != "" || r.query("q") != ""
+	v.Filters = r.filters("label")
+	if v.List != api.LabelsOpen {
+		leading := []option{{Text: "all"}, {Value: noneAnswer, Text: "none of these"}}
+		v.Filters = r.filters("label", newChoice("class", "label", class, lists.Head(v.Classes, maxFilterOptions), leading...))
+	}
+	for _, name := range []string{"q", "offset", "last"} {
+		v.Filters.Kept.Del(name)
+	}
+	v.Filters.Kept.Set("list", v.List)
+	v.Pager = r.pager(photographsPage, v.Page.Matching)
+
+	options, err := r.thumbnailOptions()
+	if err != nil {
+		return err
+	}
+	urlOf := func(id string) string { return r.labelsURLWith("list", v.List, "show", id, "last", "") }
+	v.Grid, err = r.newPhotographGrid(v, options, urlOf)
+	v.Display = r.display(nil, v.Boxes && len(v.Examples) > 0, options)
+	return err
 }

@@ -50,6 +50,8 @@ type page struct {
 	// Script names a module in static/ that the page needs.
 	Script string
 	Data   any
+	// Redirect, if set, is the URL of the page to show instead, from the root. An update must not set it.
+	Redirect string
 
 	request *request
 	section string
@@ -118,6 +120,12 @@ func (h *Handler) servePage(w http.ResponseWriter, httpRequest *http.Request, v 
 	}
 	if err != nil {
 		h.serveProblem(w, r, err)
+		return
+	}
+	if p.Redirect != "" {
+		w.Header().Set("Cache-Control", "no-store")
+		w.Header().Set("Location", relativeRoot(httpRequest)+strings.TrimPrefix(p.Redirect, "/"))
+		w.WriteHeader(http.StatusSeeOther)
 		return
 	}
 	h.writePage(w, http.StatusOK, v.template, p)

@@ -139,9 +139,12 @@ func (r *request) owns(kind, name, declared string) bool {
 	return err == nil && r.Caller.Owns(assigned)
 }
 
+// webAuthor is the author that forms state.
+const webAuthor = "web"
+
 // steer returns the author and reason of a posted form. A server with tokens replaces the author with the token's name.
 func (r *request) steer() api.Steer {
-	return api.Steer{Author: "web", Reason: strings.TrimSpace(r.PostFormValue("reason"))}
+	return api.Steer{Author: webAuthor, Reason: strings.TrimSpace(r.PostFormValue("reason"))}
 }
 
 // relativeRoot returns the relative URL of the UI's root.

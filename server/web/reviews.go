@@ -9,10 +9,11 @@ import (
 	"hone/loop"
 )
 
-// reviewsView lists the review queues of a page of campaigns.
+// reviewsView lists the label queues and requests, and the review queues of a page of campaigns.
 type reviewsView struct {
-	Rows  deferred[[]reviewsRow]
-	Pager pager
+	Labels labelRequests
+	Rows   deferred[[]reviewsRow]
+	Pager  pager
 	// Ended has the campaigns in which nothing waits for a review any more.
 	Ended map[string]bool
 }
@@ -43,7 +44,8 @@ func loadReviews(r *request) (page, error) {
 	for _, c := range list.Campaigns {
 		v.Ended[c.Name] = c.State != api.CampaignRunning && c.State != api.CampaignPaused
 	}
-	return page{Title: "Review", Data: v}, nil
+	v.Labels, err = r.labelRequests()
+	return page{Title: "Review", Data: v}, err
 }
 
 // reviewRows reads one queue at a time, because the leader derives each from its view.

@@ -71,6 +71,7 @@ async function post(form, submitter) {
       showError(form, result.message ?? result.detail);
     } else if (result.leave) {
       location.assign(new URL(result.next, response.url));
+      if (form.matches("[data-once]")) await new Promise((resolve) => addEventListener("pageshow", resolve, { once: true }));
     } else {
       form.closest(":popover-open")?.hidePopover();
       HTMLFormElement.prototype.reset.call(form); // a field may be named reset

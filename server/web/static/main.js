@@ -31,11 +31,13 @@ theme.addEventListener("click", () => {
 
 const typed = "textarea, select, input:not([type=checkbox], [type=radio], [type=range])";
 
-// Unless the user is typing, a key activates the element with that data-key. An open dialog limits the search.
+// Unless the user is typing, a key activates the element with that data-key. An open dialog limits the search, and
+// a view's keys precede those of the frame around it.
 document.addEventListener("keydown", (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey || event.repeat || event.target.matches(typed)) return;
   const scope = document.querySelector(":popover-open") ?? document;
-  const target = scope.querySelector(`[data-key="${CSS.escape(event.key)}"]`);
+  const selector = `[data-key="${CSS.escape(event.key)}"]`;
+  const target = scope.querySelector(`main ${selector}`) ?? scope.querySelector(selector);
   if (!target) return;
   event.preventDefault();
   if (target.matches(typed)) target.focus();
