@@ -187,7 +187,9 @@ var offlineCommands = []string{
 }
 
 // projectCommands start the project's server, unless another is named.
-var projectCommands = []string{"run", "night", "model promote", "model rollback", "model audit", "model hold", "model release"}
+var projectCommands = []string{
+	"run", "night", "model promote", "model rollback", "model audit", "model hold", "model release", "model deploy",
+}
 
 // independentCommands choose their server by themselves, also in a project's folder.
 var independentCommands = []string{

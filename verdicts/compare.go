@@ -283,7 +283,7 @@ func (r *Request) warn(out *Result) {
 	for i, m := range r.Sides[1] {
 		control := r.Sides[0][i%len(r.Sides[0])] // without BySeed, the control's side may be shorter
 		usesSamples := !strings.HasSuffix(m.Line, "."+arms.LabelsAlone)
-		if r.BySeed && usesSamples && !r.HasBefore && m.Round != control.Round {
+		if r.BySeed && usesSamples && !r.HasBefore && m.Line != control.Line && m.Round != control.Round {
 			add("The models are from different rounds: %s from round %d, and %s from round %d.",
 				m, m.Round, control, control.Round)
 		}

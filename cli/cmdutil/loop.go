@@ -5,12 +5,13 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/verdicts/promotion"
 )
 
 // WriteLoop prints the state of a nightly loop, after some further labels and values. It omits empty values.
 func WriteLoop(w io.Writer, s *api.LoopSummary, fields ...string) {
 	fields = append(fields, "production", s.Why, "quality", s.Quality, "trained on", s.Training, "teacher", s.Teacher)
-	fields = append(fields, "cost", s.Cost)
+	fields = append(fields, "answers", promotion.DescribeLabels(s.Labels), "last night", s.Decision, "cost", s.Cost)
 	for _, step := range s.Steps {
 		fields = append(fields, "to do",
 			humanize.Optional("Alert %s: ", step.Alert)+step.Summary+humanize.Optional(" → %s", step.Command))

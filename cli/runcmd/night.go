@@ -122,6 +122,7 @@ func writeNight(w io.Writer, result *night.Result, isCheck bool) {
 			humanize.Optional("; to answer, sort the files in %s", result.Sorting)))
 	}
 	summary := result.Loop
+	summary.Decision = "" // the fields have it
 	if isCheck {
 		summary = api.LoopSummary{Training: summary.Training, Teacher: summary.Teacher, Cost: summary.Cost}
 	}
@@ -181,6 +182,18 @@ func ProductionCommands() []*cli.Command {
 			"The nights go on, but promote no model.", `hold --reason "audit week"`),
 		command(api.LoopRelease, "", "let the nights promote models again", "Ends a hold, also that of a rollback.", "release"),
 		{
+			Name:  "deploy",
+			Usage: "bring hone-results/production in line with the loop's history",
+			Description: `Completes a promotion or a rollback from the web UI, or one whose on_promotion has failed. Otherwise it
+changes nothing, so a scheduler may run it often.
+Run it in the project's folder. See docs/nightly.md.
+
+Example:
+   hone model deploy`,
+			Flags:  []cli.Flag{projectServerFlag(), worker.PassEnvFlag()},
+			Action: cmdutil.NoArgs(deployModel),
+		},
+		{
 			Name:      "audit",
 			Usage:     "ask for N random labels that measure production",
 			ArgsUsage: "N",
@@ -226,8 +239,15 @@ func actOnLoop(ctx context.Context, cmd *cli.Command, action string) error {
 		}
 	}
 
-	return night.Act(ctx, projectOptions(ctx, cmd), action, cmd.Args().First(), cmdutil.AuditInfo(cmd),
-		func(summary *api.LoopSummary) error {
-			return cmdutil.Show(cmd, summary, func(w io.Writer) { cmdutil.WriteLoop(w, summary) })
-		})
+	return night.Act(ctx, projectOptions(ctx, cmd), action, cmd.Args().First(), cmdutil.AuditInfo(cmd), showLoop(cmd))
+}
+
+func deployModel(ctx context.Context, cmd *cli.Command) error {
+	return night.Deploy(ctx, projectOptions(ctx, cmd), showLoop(cmd))
+}
+
+func showLoop(cmd *cli.Command) func(*api.LoopSummary) error {
+	return func(summary *api.LoopSummary) error {
+		return cmdutil.Show(cmd, summary, func(w io.Writer) { cmdutil.WriteLoop(w, summary) })
+	}
 }

@@ -30,8 +30,20 @@ func openByDay(
 func Act(
 	ctx context.Context, options workspace.Options, action, day string, by api.Steer, show func(*api.LoopSummary) error,
 ) error {
+	return change(ctx, options, show, func(ctx context.Context, l *steps.Loop) error { return l.Act(ctx, action, day, by) })
+}
+
+// Deploy deploys the model that the history has in production, unless that is done, and calls show.
+func Deploy(ctx context.Context, options workspace.Options, show func(*api.LoopSummary) error) error {
+	return change(ctx, options, show, func(ctx context.Context, l *steps.Loop) error { return l.Deploy(ctx) })
+}
+
+// change calls act, and then show unless that has failed.
+func change(
+	ctx context.Context, options workspace.Options, show func(*api.LoopSummary) error, act func(context.Context, *steps.Loop) error,
+) error {
 	return openByDay(ctx, options, workspace.ForAction, func(ctx context.Context, s *session, l *steps.Loop) error {
-		actErr := l.Act(ctx, action, day, by)
+		actErr := act(ctx, l)
 		summary, err := summarise(ctx, s.ws, l.History) // a failed deployment has an alert too
 		if err := errors.Join(actErr, err); err != nil {
 			return err

@@ -153,6 +153,24 @@ func TestAttentionListsOpenLabelRequests(t *testing.T) {
 	})
 }
 
+func TestAPredictedClassIsWithheldUntilItsExampleHasAnAnswerC40(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
+		const request = `{"name":"r","boxes":%t,"examples":["a","b"],` +
+			`"predictions":{"a":{"model":"m@1","class":"nut"},"b":{"model":"m@1","class":"nut"}}}`
+		w.Refused(422, "no predicted class", "POST", labelRequestsPath, fmt.Sprintf(request, true))
+		w.Must("POST", labelRequestsPath, fmt.Sprintf(request, false))
+
+		w.Must("POST", labelsPath, labelsBy("ann", `{"example":"a","class":"bolt"}`))
+		w.Restart()
+
+		got := asked[api.LabelRequest](w, "GET", labelRequestsPath+"/r/examples", "").Examples
+		if got[0].Prediction == nil || got[0].Prediction.Class != "nut" || got[1].Prediction != nil {
+			t.Errorf("the answered example has the prediction %v, and the open one %v", got[0].Prediction, got[1].Prediction)
+		}
+	})
+}
+
 func TestARequestForBoxesKeepsItsPredictionsAndRefusesAClassC40(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
@@ -180,7 +198,7 @@ func TestARequestForBoxesKeepsItsPredictionsAndRefusesAClassC40(t *testing.T) {
 
 		got := asked[api.LabelRequest](w, "GET", labelRequestsPath+"/r/examples", "")
 		a := got.Examples[0]
-		if !got.Boxes || fmt.Sprint(a.Prediction) != "&{m@1 [{nut [1 2 3.3 4] 0.5}]}" || got.Examples[1].Prediction != nil {
+		if !got.Boxes || fmt.Sprint(a.Prediction) != "&{m@1  [{nut [1 2 3.3 4] 0.5}]}" || got.Examples[1].Prediction != nil {
 			t.Errorf("got %+v with the prediction %v", got, a.Prediction)
 		}
 		if a.StartedFrom != "" || a.Earlier[0].StartedFrom != "m@1" {

@@ -16,7 +16,9 @@ const overviewAttention = 4
 type attentionView struct {
 	Rows  []attentionRow
 	Total int
-	Pager pager
+	// OfLoops counts the steps that the overview shows with their loops instead.
+	OfLoops int
+	Pager   pager
 	// Muted are the acknowledged and the silenced alerts.
 	Muted []api.Alert
 }
@@ -50,6 +52,22 @@ func loadAttention(r *request) (page, error) {
 	lasting, err := r.API.Alerts(r.Context(), api.AlertOptions{})
 	v.Muted = lists.Filter(lasting.Alerts, func(a api.Alert) bool { return a.Status != api.AlertOpen })
 	return page{Title: "Needs attention", JSON: "/v1/attention", Command: command("status"), Data: v}, err
+}
+
+// attentionBesides returns the first items for the overview, without those that some loops list as their steps.
+func (r *request) attentionBesides(loops []api.LoopSummary) (attentionView, error) {
+	isLoop := lists.Set(lists.Map(loops, func(l api.LoopSummary) string { return l.Name }))
+	steps := lists.SumOf(loops, func(l api.LoopSummary) int { return len(l.Steps) })
+	v, err := r.attention(0, overviewAttention+steps)
+
+	others := lists.Filter(v.Rows, func(row attentionRow) bool { return !isLoop[row.Space] })
+	listed := lists.SumOf(loops, func(l api.LoopSummary) int {
+		return lists.Count(l.Steps, func(step api.LoopStep) bool { return step.Alert != "" || step.Request != "" })
+	})
+	v.Total = max(v.Total-listed, len(others))
+	v.Rows = lists.Head(others, overviewAttention)
+	v.OfLoops = steps
+	return v, err
 }
 
 // attention returns a page of the items that need a user's attention.
@@ -94,7 +112,7 @@ func (r *request) attention(offset, limit int) (attentionView, error) {
 func (r *request) alertURL(a *api.Attention) string {
 	switch {
 	case a.Rule == api.RuleNight:
-		return "/loops/" + url.PathEscape(a.Space)
+		return loopURL(a.Space)
 	case a.ModelLine != "":
 		return withQuery(historyURL(a.ModelLine), url.Values{"space": {a.Space}})
 	case a.Rule == api.RulePhotographs:

@@ -41,8 +41,10 @@ type deferredLoader struct {
 }
 
 // deferredLoader returns a loader for the request's page, and starts its timeout.
-func (r *request) deferredLoader() *deferredLoader {
-	timeout := firstPaintTimeout
+func (r *request) deferredLoader() *deferredLoader { return r.patientLoader(firstPaintTimeout) }
+
+// patientLoader is like [request.deferredLoader], for parts that are worth a later first paint.
+func (r *request) patientLoader(timeout time.Duration) *deferredLoader {
 	if r.query("wait") != "" {
 		timeout = requestTimeout
 	} else if r.Live {

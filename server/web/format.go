@@ -19,6 +19,7 @@ import (
 	"hone/loop/statistics"
 	"hone/report/describe"
 	"hone/verdicts"
+	"hone/verdicts/promotion"
 )
 
 // functions are the functions of all templates. Those that format a number take any numeric type, or a pointer to one.
@@ -63,6 +64,12 @@ var functions = template.FuncMap{
 	"few":       joinAbbreviated,
 	"dataset":   datasetURL,
 	"history":   historyURL,
+
+	"figureValue":    func(f *api.ModelFigure) string { return promotion.Format(f.Metric, f.Value) },
+	"figureInterval": formatInterval,
+	"figureBasis":    describeBasis,
+	"version":        func(model string) string { return model[strings.LastIndex(model, "@")+1:] },
+	"points":         func(share float64) string { return fmt.Sprintf("%+.1f", 100*share) },
 
 	"alertChange":    func(a api.Alert) string { return describe.AlertChange(&a) },
 	"firstSentence":  describe.FirstSentence,

@@ -33,6 +33,8 @@ const targetChange = "target"
 type historyView struct {
 	Line, Control string
 	History       deferred[lineHistory]
+	// Loop is the nightly loop that trains the line, or nil.
+	Loop *nightlyLoop
 
 	r       *request
 	options api.HistoryOptions
@@ -114,6 +116,11 @@ func loadHistory(r *request) (page, error) {
 	delete(lines, v.Line)
 	v.otherLines = lists.Head(lists.SortedKeys(lines), recentModels)
 
+	v.Loop, err = r.loopOf(r.Context(), v.Line)
+	if err != nil {
+		return page{}, err
+	}
+
 	nights, err := r.intParameter("nights")
 	if err != nil {
 		return page{}, err
@@ -188,6 +195,8 @@ func (v *historyView) load(ctx context.Context) (h lineHistory, err error) {
 		}
 	}
 
+	v.Loop.dateByNight(overall.Points)
+	v.Loop.dateByNight(h.Points)
 	axis := newTimeAxis(overall.Points, v.nights)
 	v.addEvents(&h, axis)
 	own := v.plot(axis, &h.ModelHistory)

@@ -1,117 +1,195 @@
 package web
 
 import (
+	"context"
 	"errors"
-	"fmt"
-	"slices"
+	"maps"
+	"net/url"
 	"strings"
 
 	"hone/api"
+	"hone/api/queuename"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/verdicts/promotion"
 )
 
-// loopView is the page of a nightly loop.
+// loopView is the page of a nightly loop. All its facts are those of package promotion, as in hone status.
 type loopView struct {
-	api.LoopSummary
-	Charts []*loopChart
-	Rows   []loopRow
-	Pager  pager
-	// Answers is the URL of a detector's answered photographs, or "".
-	Answers string
+	loopSummary
+	Actions []form
+	// Fixed is the figure of the model in production on the fixed set. Recent is nil unless Figure is from answers.
+	Fixed, Recent *api.ModelFigure
+	Teacher       *api.NightTeacher
+	// QueueURL leads to the loop's label queue, or is "".
+	QueueURL string
+	Pictures loopPictures
+	Periods  []link
+	Charts   []*loopChart
+	Table    loopTable
 }
 
-// loopRow is an entry of a loop's history.
-type loopRow struct {
-	Day   string
-	Badge badge
-	// Model is empty for an action on no model, and for a night without one.
-	Model, Text   string
-	Fixed, Random string
-	// RandomDetail has the interval and the days of Random.
-	RandomDetail string
+// loopSummary is what the overview and a loop's page say about the loop.
+type loopSummary struct{ api.LoopSummary }
+
+// HasUnusedModel reports whether the last night's model was refused, or was left to a person.
+func (s loopSummary) HasUnusedModel() bool {
+	return s.Last != nil && (s.Last.State == api.NightRefused || s.Last.State == api.NightWaiting)
 }
+
+// LastTone is the tone of the last night's state.
+func (s loopSummary) LastTone() string { return nightTones[s.Last.State] }
 
 var nightTones = map[string]string{
-	api.NightPromoted: "good", api.NightRefused: "warn", api.NightWaiting: "warn", api.NightFailed: "bad",
-	api.LoopDeployFailed: "bad",
+	api.NightPromoted:      "good",
+	api.NightRefused:       "warn",
+	api.NightWaiting:       "warn",
+	api.NightFailed:        "bad",
+	api.NightRunning:       "info",
+	api.LoopRollback:       "info",
+	api.LoopPromote:        "info",
+	api.LoopDeployFailed:   "bad",
+	promotion.InProduction: "good",
+	promotion.RolledBack:   "warn",
+}
+
+func loopURL(name string) string { return "/loops/" + url.PathEscape(name) }
+
+// nightlyLoop is a loop with its replayed history.
+type nightlyLoop struct {
+	api.Loop
+	*promotion.Standing
+	curve []promotion.Point
+	kept  promotion.Retention
+}
+
+// openLoop reads a loop.
+func (r *request) openLoop(ctx context.Context, name string) (*nightlyLoop, error) {
+	l, err := r.API.Loop(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	standing := promotion.Replay(l.Entries)
+	return &nightlyLoop{Loop: l, Standing: standing, curve: promotion.Curve(l.Entries), kept: standing.Retention()}, nil
+}
+
+// loopOf returns the loop that trains a model line, or nil.
+func (r *request) loopOf(ctx context.Context, line string) (*nightlyLoop, error) {
+	l, err := r.openLoop(ctx, line)
+	if errors.Is(err, loop.ErrNotFound) {
+		return nil, nil
+	}
+	return l, err
 }
 
 func loadLoop(r *request) (page, error) {
-	l, err := r.API.Loop(r.Context(), r.PathValue("name"))
+	l, err := r.openLoop(r.Context(), r.PathValue("name"))
+	if err != nil {
+		return page{}, err
+	}
+	days, err := r.intParameter("days")
 	if err != nil {
 		return page{}, err
 	}
 
-	shown := lists.Filter(l.Entries, func(e api.LoopEntry) bool { return e.Action != api.LoopDeployed })
-	slices.Reverse(shown)
-	v := &loopView{LoopSummary: l.LoopSummary, Charts: newLoopCharts(l.Entries), Pager: r.pager(pageSize, len(shown))}
-	v.Rows = lists.Map(lists.Head(shown[min(r.offset(), len(shown)):], pageSize), newLoopRow)
-	v.Answers, err = r.answersURL(&l)
-	return page{Title: l.Name, JSON: "/v1/loops/" + l.Name, Command: command("status"), Data: v}, err
+	v := &loopView{loopSummary: loopSummary{l.LoopSummary}, Table: r.loopTable(l)}
+	v.Periods, v.Charts = r.loopCharts(l.curve, days)
+	if r.canSteer(l) {
+		v.Actions = l.actions()
+	}
+	if l.LoopSummary.Production != nil {
+		v.Fixed = l.FixedFigure(l.Standing.Production())
+	}
+	if l.Figure != nil && l.Figure.Random {
+		v.Recent = l.Figure
+	}
+	if n := l.LastDecided(); n != nil && n.Teacher != nil && n.Teacher.Encoder != "" {
+		v.Teacher = n.Teacher
+	}
+	if l.Labels.Asked > 0 {
+		v.QueueURL = labelsURL(l.Name, queuename.Of(l.Camera()))
+	}
+
+	v.Pictures.load(r, l)
+	return page{Title: l.Name, JSON: "/v1/loops/" + l.Name, Command: command("status"), Data: v}, nil
 }
 
-// answersURL returns the page of a loop's answered photographs, or "" unless its label queue asks for boxes.
-func (r *request) answersURL(l *api.Loop) (string, error) {
-	for _, e := range slices.Backward(l.Entries) {
-		if e.Night == nil || e.Night.Photographs == nil || e.Night.Photographs.Dataset == "" {
-			continue
-		}
+// loopModel is a model that a night has decided on.
+type loopModel struct {
+	// Loop is the URL of the loop's page.
+	Loop  string
+	Badge badge
+	// Story completes a sentence whose subject is the model.
+	Story   string
+	Actions []form
 
-		queue, err := r.API.LabelQueue(r.Context(), l.Name, humanize.Unversioned(e.Night.Photographs.Dataset), false /* expired */)
-		if err != nil && !errors.Is(err, loop.ErrNotFound) {
-			return "", err
-		}
-		if queue.Boxes {
-			return labelsURL(l.Name, queue.Name) + "?list=answered", nil
-		}
-		break
-	}
-	return "", nil
+	night *api.Night
 }
 
-func newLoopRow(e api.LoopEntry) loopRow {
-	n := e.Night
-	if n == nil {
-		day, _, _ := strings.Cut(e.At, "T")
-		return loopRow{
-			Day:   day,
-			Badge: badge{strings.ReplaceAll(e.Action, "_", " "), nightTones[e.Action]},
-			Model: e.Model,
-			Text:  strings.TrimSpace(e.Model + humanize.Optional(" by %s", e.Author) + humanize.Optional(": %s", e.Reason)),
-		}
+// model returns one of the loop's models, or nil. l may be nil.
+func (l *nightlyLoop) model(name string) *loopModel {
+	if l == nil || l.NightOf(name) == nil {
+		return nil
 	}
-
-	row := loopRow{Day: n.Day, Badge: badge{n.State, nightTones[n.State]}}
-	row.Text = humanize.Optional("%s.", capitalise(n.Reason)) + humanize.Optional(" Edited: %s.", n.Edit)
-	if p := n.Photographs; p != nil && p.Changed {
-		row.Text += " The photographs have changed."
-	}
-	if p := n.Photographs; p != nil && p.FitsCamera {
-		row.Text += " The camera was fitted."
-	}
-	if !promotion.IsDecided(n) {
-		return row
-	}
-
-	row.Model = n.Model.Name
-	if f := promotion.FixedFigure(n); f != nil {
-		row.Fixed = formatFigure(f)
-	}
-	if f := promotion.RecentFigure(n); f != nil {
-		row.Random = fmt.Sprintf("%s from %d answers", formatFigure(f), f.Examples)
-		row.RandomDetail = strings.Join(slices.Compact([]string{f.FirstDay, f.LastDay}), " to ")
-		if f.Interval != nil && f.Interval[0] < f.Interval[1] {
-			interval := promotion.Format(f.Metric, f.Interval[0]) + " to " + promotion.Format(f.Metric, f.Interval[1])
-			row.RandomDetail = interval + humanize.Optional(" · %s", row.RandomDetail)
-		}
-	}
-	return row
+	m := &loopModel{Loop: loopURL(l.Name), night: l.NightOf(name)}
+	m.Badge.Text, m.Story = l.Fate(m.night)
+	m.Badge.Tone = nightTones[m.Badge.Text]
+	return m
 }
 
-// formatFigure names a figure's metric, because the fixed set and the answers may have different ones.
-func formatFigure(f *api.ModelFigure) string {
-	return humanize.Optional("%s ", f.Metric) + promotion.Format(f.Metric, f.Value)
+// openLoopModel returns the model of a page if it is a loop's, and otherwise nil. Unless the request chooses what to show, it
+// gets the parameters of [loopModel.firstView].
+func (r *request) openLoopModel(name string) (*loopModel, error) {
+	l, err := r.loopOf(r.Context(), humanize.Unversioned(name))
+	m := l.model(name)
+	if m == nil {
+		return nil, err
+	}
+	if r.canSteer(l) {
+		m.Actions = l.promotion(m.night)
+	}
+
+	query := r.URL.Query()
+	if !query.Has("set") && !query.Has("vs") && !query.Has("result") {
+		maps.Copy(query, m.firstView())
+		r.Request = r.Clone(r.Context())
+		r.URL.RawQuery = query.Encode()
+	}
+	return m, nil
+}
+
+// firstView returns the parameters with which the model's page opens. A refused model opens on the examples that it has lost,
+// and any other on its fixed set.
+func (m *loopModel) firstView() url.Values {
+	query := url.Values{}
+	if fixed := promotion.FixedFigure(m.night); fixed != nil {
+		query.Set("set", fixed.EvalSet)
+	}
+	if m.night.State == api.NightPromoted {
+		return query
+	}
+
+	hasExamples := func(c api.NightComparison) bool { return c.EvalSet != promotion.AnswersSet }
+	if loss := promotion.RefusingLoss(m.night); loss != nil && hasExamples(*loss) {
+		return url.Values{"set": {loss.EvalSet}, "vs": {loss.Against}, "result": {"broken"}}
+	}
+	if first, found := lists.First(m.night.Comparisons, hasExamples); found {
+		query.Set("vs", first.Against)
+	}
+	return query
+}
+
+// dateByNight gives the points of the loop's models the days of their nights, which may have been played later. l may be nil.
+func (l *nightlyLoop) dateByNight(points []api.HistoryPoint) {
+	if l == nil {
+		return
+	}
+	for i := range points {
+		day, _, _ := strings.Cut(points[i].ModelVersion, ".")
+		if l.NightOn(day) != nil {
+			points[i].At = day + "T00:00:00Z"
+		}
+	}
+	lists.SortBy(points, func(p api.HistoryPoint) string { return p.At })
 }

@@ -1,73 +1,225 @@
 package web
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/verdicts/promotion"
 )
 
-// detectorsLoop has two nights, whose fixed set has another metric than the answers.
-func detectorsLoop() api.Loop {
-	l := api.Loop{LoopSummary: api.LoopSummary{Name: "lab"}}
-	for number := 1; number <= 2; number++ {
-		day := fmt.Sprint("2025-03-0", number)
-		model := "lab@" + day
-		random := api.ModelFigure{Model: model, Metric: "map50", Random: true, Value: .6, Interval: &[2]float64{.5, .7}}
-		random.Examples = promotion.MinAnswers
-		random.FirstDay = "2025-02-20"
-		random.LastDay = day
-		l.Entries = append(l.Entries, api.LoopEntry{Night: &api.Night{
-			Day:         day,
-			State:       api.NightPromoted,
-			Model:       &api.NightModel{Name: model},
-			Figures:     []api.ModelFigure{{Model: model, Metric: "map50_95", Value: .4}, random},
-			Photographs: &api.NightPhotographs{Dataset: "photos@1"},
+// loopHistory builds the entries of the loop lab. Its first night is that of 1 March 2025.
+type loopHistory []api.LoopEntry
+
+func dayOfLoop(number int) string {
+	return time.Date(2025, time.March, number, 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
+}
+
+func modelOfLoop(number int) string { return "lab@" + dayOfLoop(number) }
+
+// nights adds a night for each accuracy on the fixed set.
+func (h loopHistory) nights(state string, accuracies ...float64) loopHistory {
+	for _, accuracy := range accuracies {
+		number := len(promotion.Replay(h).Nights) + 1
+		figure := api.ModelFigure{Model: modelOfLoop(number), EvalSet: "test@1", Value: accuracy, Examples: 100, Measured: true}
+		figure.Interval = &[2]float64{accuracy - .02, accuracy + .02}
+		h = append(slices.Clip(h), api.LoopEntry{Night: &api.Night{
+			Day:     dayOfLoop(number),
+			Number:  number,
+			State:   state,
+			Reason:  "of its results",
+			Model:   &api.NightModel{Name: modelOfLoop(number)},
+			Figures: []api.ModelFigure{figure},
 		}})
 	}
-	return l
+	return h
+}
+
+func (h loopHistory) promoted(accuracies ...float64) loopHistory {
+	return h.nights(api.NightPromoted, accuracies...)
+}
+
+// rollback returns to a night's model, on the day of the last night.
+func (h loopHistory) rollback(number int) loopHistory {
+	at := promotion.Replay(h).Last().Day + "T09:00:00Z"
+	return append(slices.Clip(h), api.LoopEntry{Action: api.LoopRollback, Model: modelOfLoop(number), At: at})
+}
+
+func (h loopHistory) ui(responses map[string]any) *Handler {
+	l := api.Loop{LoopSummary: promotion.Replay(h).Summary("lab"), Revision: len(h), Entries: h}
+	ui, server := newUI(responses)
+	server.set("GET /v1/loops/lab", l)
+	return ui
+}
+
+func (h loopHistory) charts() []*loopChart {
+	r := &request{Request: &http.Request{URL: &url.URL{}}}
+	_, charts := r.loopCharts(promotion.Curve(h), 0)
+	return charts
+}
+
+// withAnswers gives each night a detector's figure from answers, in another metric than that of the fixed set.
+func (h loopHistory) withAnswers() loopHistory {
+	for _, e := range h {
+		random := api.ModelFigure{Metric: "map50", Random: true, Value: .6, Interval: &[2]float64{.5, .7}}
+		random.Examples = promotion.MinAnswers
+		random.FirstDay = "2025-02-20"
+		random.LastDay = e.Night.Day
+		e.Night.Figures[0].Metric = "map50_95"
+		e.Night.Figures = append(e.Night.Figures, random)
+	}
+	return h
 }
 
 func TestEachMetricOfALoopHasItsOwnChart(t *testing.T) {
-	charts := newLoopCharts(detectorsLoop().Entries)
+	charts := loopHistory{}.promoted(.4, .4).withAnswers().charts()
 
 	if len(charts) != 2 {
 		t.Fatalf("got %d charts, want 2", len(charts))
 	}
-	if c := charts[0]; c.Metric != "map50" || c.Fixed != "" || c.Random == "" || c.Intervals == "" || c.Low != "0.49" {
+	if c := charts[0]; c.Metric != "map50" || c.Fixed.Line != "" || c.Random.Line == "" || c.Random.Band == "" {
 		t.Errorf("the chart of the answers is %+v", c)
 	}
-	if c := charts[1]; c.Metric != "map50_95" || c.Fixed == "" || c.Random != "" {
+	if c := charts[1]; c.Metric != "map50_95" || c.Fixed.Line == "" || c.Random.Line != "" {
 		t.Errorf("the chart of the fixed set is %+v", c)
 	}
 }
 
-func TestALoopsPageStatesIntervalsAndDays(t *testing.T) {
-	ui, _ := newUI(map[string]any{"GET /v1/loops/lab": detectorsLoop()})
+func TestALoopsChartEndsAtTheFigureOfProductionAfterRollbacks(t *testing.T) {
+	c := loopHistory{}.promoted(.47, .8, .91).rollback(2).rollback(1).charts()[0]
 
-	html := visit(ui, "/loops/lab", nil).Body.String()
+	if c.Fixed.Last.Value != .47 {
+		t.Errorf("the chart ends at %v, want 0.47", c.Fixed.Last.Value)
+	}
+	if len(c.Rows) != 1 || c.Rows[0].Kind.Text != "rollback" || len(c.Rows[0].Marks) != 2 {
+		t.Errorf("got the marks %+v, want two rollbacks", c.Rows)
+	}
+}
 
-	for _, want := range []string{"map50_95 0.4", "0.5 to 0.7 · 2025-02-20 to 2025-03-02"} {
-		if !strings.Contains(html, want) {
-			t.Errorf("the page lacks %q:\n%s", want, html)
+func TestFailedAndRefusedNightsHaveTheirDatesOnALoopsChart(t *testing.T) {
+	c := loopHistory{}.promoted(.9).nights(api.NightFailed, 0, 0).nights(api.NightRefused, .1).promoted(.9).charts()[0]
+
+	got := lists.Map(c.Rows, func(row loopMarkRow) string {
+		return fmt.Sprint(row.Kind.Text, lists.Map(row.Marks, func(m loopMark) float64 { return m.X }))
+	})
+
+	if want := []string{"refused[70]", "failed[30 50]"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestALoopsChartDoesNotJoinTwoFixedSets(t *testing.T) {
+	h := loopHistory{}.promoted(.9, .9, .7, .7)
+	h[2].Night.Figures[0].EvalSet = "test@2"
+	h[3].Night.Figures[0].EvalSet = "test@2"
+
+	if line := h.charts()[0].Fixed.Line; strings.Count(line, "M") != 2 {
+		t.Errorf("the line is %q, want two parts", line)
+	}
+}
+
+func TestALoopsPageNamesTheModelTheSetAndTheDaysOfItsFigures(t *testing.T) {
+	ui := loopHistory{}.promoted(.4, .4).withAnswers().ui(nil)
+
+	expect(t, visit(ui, "/loops/lab", nil), http.StatusOK,
+		"map50_95 0.4", "2025-03-02; 100 examples of test@1", "0.5 to 0.7 · 20 answers, 2025-02-20 to 2025-03-02")
+}
+
+func TestUneventfulNightsShareARow(t *testing.T) {
+	ui := loopHistory{}.promoted(.9, .91, .92, .93, .94).nights(api.NightRefused, .1).promoted(.9, .9, .9).ui(nil)
+
+	events := visit(ui, "/loops/lab", nil)
+	every := visit(ui, "/loops/lab?nights=all", nil)
+
+	expect(t, events, http.StatusOK, "4 promoted", "2025-03-02 to <span>2025-03-05", "91.0% to 94.0%", "nights=all&amp;offset=4")
+	if rows := strings.Count(events.Body.String(), `<tr id="entry-`); rows != 6 {
+		t.Errorf("got %d rows, want the first night, the run, the refusal and three more", rows)
+	}
+	if rows := strings.Count(every.Body.String(), `<tr id="entry-`); rows != 9 {
+		t.Errorf("got %d rows for every night, want 9", rows)
+	}
+}
+
+func TestTheLinkOfARefusalLeadsToTheRefusedModel(t *testing.T) {
+	ui := loopHistory{}.promoted(.9).nights(api.NightRefused, .1).ui(nil)
+
+	expect(t, visit(ui, "/loops/lab", nil), http.StatusOK,
+		`models/lab@2025-03-02">See where it is worse`, `models/lab@2025-03-01">Its results`)
+}
+
+func TestARefusedModelOpensOnTheExamplesThatItHasLost(t *testing.T) {
+	h := loopHistory{}.promoted(.9, .9).nights(api.NightRefused, .1)
+	h[2].Night.Comparisons = []api.NightComparison{
+		{Against: modelOfLoop(2), EvalSet: "test@1"},
+		{Against: modelOfLoop(1), EvalSet: "night-shift@1", Worse: []string{promotion.Everything}},
+	}
+	l := &nightlyLoop{Standing: promotion.Replay(h)}
+
+	for number, want := range map[int]string{
+		2: "set=test@1",
+		3: "result=broken&set=night-shift@1&vs=lab@2025-03-01",
+	} {
+		if got, _ := url.QueryUnescape(l.model(modelOfLoop(number)).firstView().Encode()); got != want {
+			t.Errorf("the model of night %d opens with %s, want %s", number, got, want)
 		}
 	}
 }
 
-func TestOnlyADetectorsLoopLeadsToItsAnsweredPhotographs(t *testing.T) {
-	for _, boxes := range []bool{false, true} {
-		queue := api.LabelRequest{LabelQuestion: api.LabelQuestion{Name: "photos@queue", Boxes: boxes}}
-		ui, _ := newUI(map[string]any{
-			"GET /v1/loops/lab": detectorsLoop(),
-			"GET /v1/spaces/lab/label-requests/photos@queue/examples": queue,
-		})
+func TestTheListOfModelsMarksTheOneInProduction(t *testing.T) {
+	models := lists.Map([]int{1, 2}, func(number int) api.Model { return api.Model{ModelLine: "lab", Version: dayOfLoop(number)} })
+	ui := loopHistory{}.promoted(.9).nights(api.NightRefused, .1).ui(map[string]any{"GET /v1/models": api.ModelList{Models: models}})
 
-		html := visit(ui, "/loops/lab", nil).Body.String()
+	expect(t, visit(ui, "/models", nil), http.StatusOK,
+		`lab@2025-03-01</a> <span class="badge good">in production`, `lab@2025-03-02</a> <span class="badge warn">refused`)
+}
 
-		if got := strings.Contains(html, "labels/lab/photos@queue?list=answered"); got != boxes {
-			t.Errorf("with boxes %t, the page has the link: %t", boxes, got)
-		}
+func TestALoopsHistoryHasTheDaysOfItsNights(t *testing.T) {
+	l := &nightlyLoop{Standing: promotion.Replay(loopHistory{}.promoted(.9, .9))}
+	points := []api.HistoryPoint{
+		{ModelVersion: "2025-03-01", At: "2026-01-01T10:00:00Z"},
+		{ModelVersion: "2025-03-02.2", At: "2026-01-01T10:01:00Z"},
+	}
+
+	l.dateByNight(points)
+
+	if name := newTimeAxis(points, defaultNights).name(1); name != "2 Mar 2025" {
+		t.Errorf("the second night is called %q", name)
+	}
+}
+
+func TestOnlyATunerIsOfferedTheModelsThatTheProjectKeeps(t *testing.T) {
+	h := loopHistory{}.promoted(.9).nights(api.NightRefused, .1).promoted(slices.Repeat([]float64{.9}, 8)...).nights(api.NightRefused, .1)
+	viewer := map[string]any{"GET /v1/whoami": api.Identity{Caller: api.Caller{Role: api.RoleViewer}}}
+
+	expect(t, visit(h.ui(nil), "/loops/lab?nights=all", nil), http.StatusOK,
+		"Roll back to lab@2025-03-09?", "Put lab@2025-03-11 into", "Hold production?", "!Put lab@2025-03-02 into", "!Put lab@2025-03-10 into")
+	expect(t, visit(h.ui(viewer), "/loops/lab", nil), http.StatusOK, "!Roll back", "!Promote", "!Hold production?")
+}
+
+func TestARollbackFromThePageIsRemoteAndAppliesToTheModelThatWasSeen(t *testing.T) {
+	var posted []api.LoopChange
+	ui := loopHistory{}.promoted(.9, .9).ui(map[string]any{"POST /v1/loops/lab": func(_ http.ResponseWriter, r *http.Request) any {
+		var change api.LoopChange
+		_ = json.NewDecoder(r.Body).Decode(&change)
+		posted = append(posted, change)
+		return api.LoopRevision{}
+	}})
+	form := func(seen int) url.Values {
+		return url.Values{"model": {modelOfLoop(1)}, "production": {modelOfLoop(seen)}, "reason": {"too slow"}}
+	}
+
+	expect(t, visit(ui, "/loops/lab/rollback", form(1)), http.StatusConflict, "has changed to lab@2025-03-02")
+	expect(t, visit(ui, "/loops/lab/rollback", form(2)), http.StatusSeeOther)
+
+	want := api.LoopEntry{Action: api.LoopRollback, Model: modelOfLoop(1), IsRemote: true, Steer: api.Steer{Author: "web", Reason: "too slow"}}
+	if len(posted) != 1 || posted[0].LoopEntry != want || posted[0].Revision != 2 {
+		t.Errorf("got %+v, want only %+v", posted, want)
 	}
 }

@@ -202,10 +202,15 @@ func (v *modelView) examples(ctx context.Context, l *verdicts.Listing) (examples
 
 func loadModel(r *request) (page, error) {
 	ctx := r.Context()
+	ofLoop, err := r.openLoopModel(r.PathValue("model"))
+	if err != nil {
+		return page{}, err
+	}
 	v, err := r.openModels(ctx, r.PathValue("model"), r.query("vs"), r.query("set"))
 	if err != nil {
 		return page{}, err
 	}
+	v.OfLoop = ofLoop
 	if v.shownSet.OnlySummaries {
 		v.Obstacle = onlySummaries
 	}

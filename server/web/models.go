@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -39,6 +40,8 @@ type modelRow struct {
 	api.Model
 	Name, URL string
 	TrainedOn []link
+	// OfLoop is nil unless a night has decided on the model.
+	OfLoop *loopModel
 }
 
 // modelResults is the part of the list that needs SQL.
@@ -123,6 +126,15 @@ func loadModels(r *request) (page, error) {
 		return !strings.Contains(strings.ToLower(m.Name), strings.ToLower(r.query("q")))
 	})
 	v := modelsView{Pager: r.pager(pageSize, len(all)), Rows: lists.Head(all[min(r.offset(), len(all)):], pageSize)}
+	for _, line := range v.Lines() {
+		l, err := r.loopOf(r.Context(), line)
+		if err != nil {
+			return page{}, err
+		}
+		for i, row := range v.Rows {
+			v.Rows[i].OfLoop = cmp.Or(row.OfLoop, l.model(row.Name))
+		}
+	}
 	if len(v.Rows) > 0 {
 		loader := r.deferredLoader()
 		v.Results.load(loader, func(ctx context.Context) (modelResults, error) { return r.modelResults(ctx, v.Rows) })

@@ -27,7 +27,7 @@ func (r *request) listQuery(defaultSort string) api.ListQuery {
 
 // overview is the start page: what needs attention, the fleet's totals, and a page of the campaigns.
 type overview struct {
-	Loops       []api.LoopSummary
+	Loops       []loopSummary
 	Attention   attentionView
 	Experiments experimentsView
 	Totals      *api.CampaignTotals
@@ -48,6 +48,9 @@ type campaignRow struct {
 	// Tone is that of its progress bar, and ETATone that of its estimate.
 	Tone, ETATone string
 	Accuracy      deferred[accuracyChart]
+	// Loop is the nightly loop whose samples the campaign makes, or nil. Its figure replaces Accuracy, which follows the
+	// newest model even if that was refused.
+	Loop *api.LoopSummary
 }
 
 // IsPlaceholder reports whether nothing trains on the campaign's samples.
@@ -74,15 +77,16 @@ func loadOverview(r *request) (page, error) {
 		All:    totals.Running + totals.Paused + totals.Ended,
 		Pager:  r.pager(pageSize, list.Total),
 	}
-	v.Loops, err = r.API.Loops(r.Context())
+	loops, err := r.API.Loops(r.Context())
 	if err != nil {
 		return page{}, err
 	}
+	v.Loops = lists.Map(loops, func(l api.LoopSummary) loopSummary { return loopSummary{l} })
 	v.Experiments, err = r.experiments()
 	if err != nil {
 		return page{}, err
 	}
-	v.Attention, err = r.attention(0, overviewAttention)
+	v.Attention, err = r.attentionBesides(loops)
 	if err != nil {
 		return page{}, err
 	}
@@ -94,6 +98,9 @@ func loadOverview(r *request) (page, error) {
 		link{Text: "Ended", URL: api.CampaignEnded, Count: totals.Ended})
 
 	v.Campaigns = lists.Map(list.Campaigns, newCampaignRow)
+	for i, c := range v.Campaigns {
+		v.Campaigns[i].Loop = lists.Find(loops, func(l *api.LoopSummary) bool { return l.Name == humanize.Unversioned(c.Space) })
+	}
 	loader := r.deferredLoader()
 	v.Baselines.load(r, loader, list.Campaigns...)
 	r.loadAccuracies(loader, v.Campaigns)
@@ -105,6 +112,9 @@ func loadOverview(r *request) (page, error) {
 func (r *request) loadAccuracies(loader *deferredLoader, rows []campaignRow) {
 	semaphore := make(chan struct{}, overviewQueries)
 	for i := range rows {
+		if rows[i].Loop != nil {
+			continue
+		}
 		rows[i].Accuracy.load(loader, func(ctx context.Context) (c accuracyChart, _ error) {
 			semaphore <- struct{}{}
 			defer func() { <-semaphore }()

@@ -207,6 +207,44 @@ type axisTick struct {
 	Text string
 }
 
+// valueAxis is the vertical axis of a chart. Its metric is "" for accuracy.
+type valueAxis struct {
+	metric    string
+	low, high float64
+}
+
+// newValueAxis returns an axis with a margin around some values. That of a share, such as an mAP, stays within 0 and 1.
+func newValueAxis(metric string, low, high float64) valueAxis {
+	a := valueAxis{metric: metric}
+	if metric == "" {
+		a.low, a.high = report.RoundRange(low, high)
+		return a
+	}
+
+	margin := cmp.Or(high-low, math.Abs(high), 1) / 10
+	a.low = low - margin
+	a.high = high + margin
+	if low >= 0 && high <= 1 {
+		a.low = max(a.low, 0)
+		a.high = min(a.high, 1)
+	}
+	return a
+}
+
+// place returns the distance of a value from the top, in pixels.
+func (a valueAxis) place(value float64) float64 {
+	return math.Round(10*plotHeight*(a.high-value)/(a.high-a.low)) / 10
+}
+
+func (a valueAxis) ticks() []axisTick {
+	return lists.Map(report.Ticks(a.low, a.high), func(value float64) axisTick {
+		if a.metric == "" {
+			return axisTick{a.place(value), count(100*value) + "%"}
+		}
+		return axisTick{a.place(value), describe.Figure(a.metric, value)}
+	})
+}
+
 // plottedPoint is a point of a history in a [timeline].
 type plottedPoint struct {
 	*api.HistoryPoint
@@ -322,21 +360,9 @@ func (t *timeline) drawCurves(axis *timeAxis) {
 		high = max(high, p.Accuracy)
 	}
 
-	if t.Own[0].Metric == "" {
-		low, high = report.RoundRange(low, high)
-	} else {
-		margin := cmp.Or(high-low, math.Abs(high), 1) / 10
-		low -= margin
-		high += margin
-	}
-	y := func(accuracy float64) float64 { return math.Round(10*plotHeight*(high-accuracy)/(high-low)) / 10 }
-	for _, value := range report.Ticks(low, high) {
-		text := count(100*value) + "%"
-		if t.Own[0].Metric != "" {
-			text = t.Own[0].Figure(value)
-		}
-		t.YTicks = append(t.YTicks, axisTick{y(value), text})
-	}
+	values := newValueAxis(t.Own[0].Metric, low, high)
+	y := values.place
+	t.YTicks = values.ticks()
 
 	draw := func(points []plottedPoint) string {
 		var line strings.Builder

@@ -325,7 +325,7 @@ func TestNoAnswerStopsTheLoop(t *testing.T) {
 
 	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(2))
 
-	requireOutput(t, stdout, "is promoted", "0 real labels", "it is in the folders a, b", "examples to label: 1)")
+	requireOutput(t, stdout, "is promoted", "0 real labels", "it is in the folders a, b", "The label queue has 1 photograph.")
 }
 
 func TestCheckingANightKeepsNothing(t *testing.T) {

@@ -135,6 +135,7 @@ var commandRoutes = map[string][]string{
 	"model audit":           {"POST /v1/spaces/{name}/label-requests"},
 	"model hold":            {"POST /v1/loops/{name}"},
 	"model release":         {"POST /v1/loops/{name}"},
+	"model deploy":          {"POST /v1/loops/{name}"},
 	"alert list":            {"GET /v1/alerts"},
 	"alert show":            {"GET /v1/alerts", "POST /v1/sql"},
 	"alert acknowledge":     {"POST /v1/alerts/{id}"},

@@ -2,20 +2,35 @@ package promotion
 
 import "hone/api"
 
-// Point has the figures of the model that was in production after a night. Either may be nil.
+// Point is the state of production after a night, or after an action other than a deployment.
 type Point struct {
-	Night         *api.Night
+	Entry *api.LoopEntry
+	// Day is the night's, or that of the action.
+	Day string
+	// Production is nil before the first promotion.
+	Production *api.Night
+	// Fixed is the figure of that model. Random is the one of the models in production that a night has measured. Either
+	// may be nil.
 	Fixed, Random *api.ModelFigure
 }
 
-// Curve returns a point for each night that has decided on a model, from the first promotion on.
+// Curve returns a point for each night and action, in the order of the history.
 func Curve(entries []api.LoopEntry) (curve []Point) {
 	s := newStanding()
 	for _, e := range current(entries) {
 		s.add(e)
-		if production := s.Production(); production != nil && e.Night != nil && IsDecided(e.Night) {
-			curve = append(curve, Point{e.Night, s.FixedFigure(production), RecentFigure(e.Night)})
+		if e.Action == api.LoopDeployed {
+			continue
 		}
+
+		p := Point{Entry: e, Day: dayOf(e), Production: s.Production()}
+		if p.Production != nil {
+			p.Fixed = s.FixedFigure(p.Production)
+		}
+		if e.Night != nil && IsDecided(e.Night) {
+			p.Random = RecentFigure(e.Night)
+		}
+		curve = append(curve, p)
 	}
 	return curve
 }

@@ -84,9 +84,9 @@ func DescribeFigure(f *api.ModelFigure) string {
 	case f.Random:
 		text += fmt.Sprintf("%s on the photographs of %s, from %s", interval, days, humanize.Count(f.Examples, "random answer"))
 	case f.Examples > 0:
-		text += interval + " on the " + humanize.Count(f.Examples, "example") + " of the fixed set"
+		text += interval + " on the " + humanize.Count(f.Examples, "example") + " of the fixed set " + f.EvalSet
 	default:
-		text += interval + " on the fixed set"
+		text += interval + " on the fixed set " + f.EvalSet
 	}
 	if !f.Random && !f.Measured {
 		text += ", as the trainer reports"
@@ -101,6 +101,7 @@ func (s *Standing) describeQuality(f *api.ModelFigure) string {
 	text := DescribeFigure(f) + "."
 	change := s.LastChange()
 	if !f.Random {
+		text = f.Model + " has " + text
 		if change != nil {
 			text += fmt.Sprintf(" The photographs changed around %s, so that set may no longer resemble them.", change.Day)
 		}

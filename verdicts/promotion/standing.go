@@ -2,10 +2,7 @@ package promotion
 
 import (
 	"cmp"
-	"fmt"
-	"math"
 	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -47,6 +44,9 @@ type Standing struct {
 	Deployed string
 	// FailedDeployment is the last attempt to deploy the model in production, if that has failed.
 	FailedDeployment *api.LoopEntry
+	// AwaitsDeployment is set from a remote action that has chosen the model in production, until a command has tried to
+	// deploy that model.
+	AwaitsDeployment bool
 
 	// promotion is the entry that has put the model into production.
 	promotion *api.LoopEntry
@@ -142,9 +142,11 @@ func (s *Standing) addAction(e *api.LoopEntry) {
 	case api.LoopDeployed:
 		s.Deployed = e.Model
 		s.FailedDeployment = nil
+		s.AwaitsDeployment = false
 	case api.LoopDeployFailed:
 		s.Deployed = "" // the command may have replaced a part of the earlier model
 		s.FailedDeployment = e
+		s.AwaitsDeployment = false
 	}
 }
 
@@ -162,6 +164,7 @@ func (s *Standing) promote(night *api.Night, by *api.LoopEntry) {
 	s.waiting = nil
 	s.unknown = ""
 	s.FailedDeployment = nil
+	s.AwaitsDeployment = by.IsRemote
 }
 
 // IsOnProbation reports whether the loop's own rollback holds production. The fixed set has missed a fault, so only new answers
@@ -197,6 +200,9 @@ func (s *Standing) NightOf(model string) *api.Night {
 // Production returns the night of the model in production, or nil.
 func (s *Standing) Production() *api.Night { return last(s.Promoted) }
 
+// Predecessor returns the night of the model that a rollback would restore, or nil.
+func (s *Standing) Predecessor() *api.Night { return last(s.Promoted[:max(0, len(s.Promoted)-1)]) }
+
 // Last returns the newest night, or nil.
 func (s *Standing) Last() *api.Night { return last(s.Nights) }
 
@@ -213,6 +219,16 @@ func (s *Standing) LastDecided() *api.Night { return last(lists.Filter(s.Nights,
 // Unchosen returns the nights of the models that have been in production since an action last chose one, which is the
 // first. The last is in production.
 func (s *Standing) Unchosen() []*api.Night { return slices.Clip(s.rivals) }
+
+// Camera returns the name of the dataset of the loop's photographs, or "".
+func (s *Standing) Camera() string {
+	for _, n := range slices.Backward(s.Nights) {
+		if n.Photographs != nil && n.Photographs.Dataset != "" {
+			return humanize.Unversioned(n.Photographs.Dataset)
+		}
+	}
+	return ""
+}
 
 // LastChange returns the last night on which the photographs have changed, or nil.
 func (s *Standing) LastChange() *api.Night {
@@ -253,141 +269,4 @@ func (s *Standing) bestOf(nights []*api.Night, figure *api.ModelFigure) (best *a
 		}
 	}
 	return best
-}
-
-// Lasting returns the nights whose models are kept however old they are: those that an action has chosen, the one that
-// waits for a person, the last night's challengers, and for each edition of the fixed set the best of all, the best
-// promoted one, and [Standing.Best].
-func (s *Standing) Lasting() []*api.Night {
-	type edition struct{ evalSet, metric string }
-	editions := map[edition]*api.ModelFigure{}
-	for _, figure := range s.fixed {
-		editions[edition{figure.EvalSet, figure.Metric}] = figure
-	}
-
-	decided := lists.Filter(s.Nights, IsDecided)
-	lasting := append(slices.Clone(s.chosen), s.waiting)
-	if newest := last(decided); newest != nil {
-		lasting = append(lasting, lists.Map(newest.Challengers, func(c api.Challenger) *api.Night { return s.NightOf(c.Model) })...)
-	}
-	for _, figure := range editions {
-		lasting = append(lasting, s.bestOf(decided, figure), s.bestOf(s.Promotions, figure), s.Best(figure))
-	}
-	return lists.Filter(decided, func(n *api.Night) bool { return slices.Contains(lasting, n) })
-}
-
-// Conditions are the facts of a decision that a night does not record.
-type Conditions struct {
-	// Doubt says why the night's figures and comparisons cannot promote its model, or is "".
-	Doubt string
-	// Vanished says which class the model no longer predicts on the recent photographs, or is "".
-	Vanished string
-	// Unseen, if set, is the comparison with production whose possible loss the reason states.
-	Unseen *api.NightComparison
-	// Classes is the number of classes that a classifier was trained on, or 0.
-	Classes       int
-	NeedsApproval bool
-}
-
-// isHeld ends the reason of a model that has passed during a hold.
-const isHeld = ", but production is held"
-
-// Decide sets the state and the reason of a night that has its figures and comparisons.
-func (s *Standing) Decide(n *api.Night, c Conditions) {
-	fixed := FixedFigure(n)
-	loss := refusingLoss(n)
-	passed := "it is the first model"
-	if production := s.Production(); production != nil {
-		passed = "it is not significantly worse than " + production.Model.Name
-	}
-	if c.Unseen != nil {
-		passed += fmt.Sprintf(" (on %s, %s)", humanize.Count(c.Unseen.Examples, "photograph"), describeUnseen(c.Unseen))
-	}
-	isStale := func(c api.NightComparison) bool { return c.IsTolerated && c.Against == s.Production().Model.Name }
-	if c, found := lists.First(n.Comparisons, isStale); found {
-		passed = fmt.Sprintf("its loss on the fixed set is moderate (%s instead of %s), and that set no longer resembles the photographs",
-			Format(c.Metric, c.New), Format(c.Metric, c.Old))
-	}
-
-	n.State = api.NightWaiting
-	switch {
-	case loss != nil:
-		n.State = api.NightRefused
-		n.Reason = s.describeLoss(loss, fixed)
-	case c.Vanished != "":
-		n.State = api.NightRefused
-		n.Reason = c.Vanished
-	case c.Doubt != "":
-		n.Reason = c.Doubt
-	case fixed == nil:
-		n.Reason = "it has no figure on the fixed set"
-	case s.Production() == nil && mayBeGuessing(fixed, c.Classes):
-		n.Reason = passed + ", but is not significantly better than guessing"
-	case s.IsOnProbation():
-		n.State = api.NightRefused
-		n.Reason = "the models after " + s.Production().Model.Name + " were worse on new answers, and none has shown since that it is sound"
-	case s.Hold != nil:
-		n.Reason = passed + isHeld
-	case c.NeedsApproval:
-		n.Reason = passed + ", and needs approval"
-	default:
-		n.State = api.NightPromoted
-		n.Reason = passed
-	}
-}
-
-func describeUnseen(c *api.NightComparison) string {
-	if c.PossibleLoss == 0 {
-		return "a loss is unlikely"
-	}
-	points := humanize.Count(int(math.Ceil(100*c.PossibleLoss)), "point")
-	return fmt.Sprintf("a loss of up to %s of %s could have gone unseen", points, c.Metric)
-}
-
-// refusingLoss returns the first comparison that refuses a night's model, or nil.
-func refusingLoss(n *api.Night) *api.NightComparison {
-	return lists.Find(n.Comparisons, func(c *api.NightComparison) bool { return len(c.Worse) > 0 && !c.IsTolerated })
-}
-
-// mayBeGuessing reports whether a figure is that of a model that has learned nothing, such as a detector that finds
-// no object.
-func mayBeGuessing(figure *api.ModelFigure, classes int) bool {
-	if figure.Interval != nil && classes > 1 {
-		return figure.Interval[0] <= 1/float64(classes)
-	}
-	return figure.Value == 0 && !figure.LowerIsBetter
-}
-
-// Everything is the slice of all examples.
-const Everything = "everything"
-
-// describeLoss explains a refusal. fixed is the refused model's figure on the fixed set, or nil.
-func (s *Standing) describeLoss(c *api.NightComparison, fixed *api.ModelFigure) string {
-	rival := c.Against
-	if c.Against != s.Production().Model.Name {
-		rival += ", the best earlier model,"
-	}
-
-	set := "set"
-	if fixed != nil && humanize.Unversioned(fixed.EvalSet) == humanize.Unversioned(c.EvalSet) {
-		set = "fixed set"
-	}
-
-	text := fmt.Sprintf("it is worse than %s on the %s %s", rival, set, c.EvalSet)
-	if c.EvalSet == AnswersSet {
-		text = "it is worse than production on " + humanize.Count(c.Examples, "recent answer")
-	}
-	if !slices.Contains(c.Worse, Everything) {
-		return text + " in " + strings.Join(c.Worse, ", ") + humanize.Optional(": %s", c.WorstSlice)
-	}
-	return fmt.Sprintf("%s: %s instead of %s%s%s", text, Format(c.Metric, c.New), Format(c.Metric, c.Old),
-		humanize.Optional(" by %s", c.Metric), humanize.Optional(", and %s", c.WorstSlice))
-}
-
-// Format returns an accuracy, or the value of a metric, as text.
-func Format(metric string, value float64) string {
-	if metric == "" {
-		return fmt.Sprintf("%.1f%%", 100*value)
-	}
-	return fmt.Sprintf("%.4g", value+0) // the sum is never -0
 }

@@ -157,7 +157,7 @@ func TestAProblemLastsUntilItsRemedy(t *testing.T) {
 }
 
 func TestOnlyTheLastNightsDatedFigureDescribesProduction(t *testing.T) {
-	const fixed = "90.0% accuracy on the 100 examples of the fixed set."
+	const fixed = "m@1 has 90.0% accuracy on the 100 examples of the fixed set test@1."
 	dated := api.ModelFigure{Model: "m@1", Random: true, Value: .4, Examples: 30, FirstDay: "day-1", LastDay: "day-2"}
 	undated := api.ModelFigure{Model: "m@1", Random: true, Value: .4, Examples: 100} // as 0.7 has stored it
 
@@ -242,7 +242,7 @@ func TestAModelThatIsMeasuredAgainHasTheNewFigure(t *testing.T) {
 	again := api.ModelFigure{Model: "m@1", EvalSet: "test@2", Value: .5, Examples: 60, Measured: true}
 	h[1].Night.Figures = append(h[1].Night.Figures, again)
 
-	if quality := Replay(h).Summary("m").Quality; quality != "50.0% accuracy on the 60 examples of the fixed set." {
+	if quality := Replay(h).Summary("m").Quality; quality != "m@1 has 50.0% accuracy on the 60 examples of the fixed set test@2." {
 		t.Errorf("after the measurement: %s", quality)
 	}
 }
@@ -272,5 +272,74 @@ func TestAKilledNightHasAStepThatContinuesIt(t *testing.T) {
 
 	if len(steps) != 1 || steps[0].Command != "hone night --date 2026-01-02" {
 		t.Errorf("the steps are %+v", steps)
+	}
+}
+
+func TestTheLastNightsSentenceSaysWhatBecameOfIt(t *testing.T) {
+	start := func() history { return history{}.promoted(.9) }
+	failed := func(h history) history { return h.night(api.NightFailed, 0) }
+	for want, h := range map[string]history{
+		"The model of day-1 was promoted.":      start(),
+		"The model of day-2 was refused":        start().night(api.NightRefused, .1),
+		"The night of day-2 is running":         start().night(api.NightRunning, 0),
+		"That makes 3 failed nights in a row.":  failed(failed(failed(start()))),
+		"A rollback has taken it out":           start().promoted(.9).act(api.LoopRollback, "m@1"),
+		"was refused, because . m@2 was promot": start().night(api.NightRefused, .1).act(api.LoopPromote, "m@2"),
+	} {
+		if got := Replay(h).Summary("m").Decision; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestEachModelHasOneFate(t *testing.T) {
+	h := history{}.promoted(.9, .9, .9).act(api.LoopRollback, "m@2")
+	s := Replay(h.night(api.NightWaiting, .9).night(api.NightWaiting, .9).night(api.NightRefused, .1))
+
+	got := lists.Map(s.Nights, func(n *api.Night) string {
+		state, _ := s.Fate(n)
+		return state
+	})
+
+	if want := []string{Replaced, InProduction, RolledBack, PassedOver, api.NightWaiting, api.NightRefused}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAnUnfinishedNightDoesNotDenyTheCommandPredict(t *testing.T) {
+	for _, state := range []string{api.NightRunning, api.NightFailed} {
+		h := history{}.promoted(.9).night(state, 0)
+		h[0].Night.Photographs = &api.NightPhotographs{Changed: true, CanMeasure: true}
+		h[1].Night.Photographs = &api.NightPhotographs{}
+
+		if steps := fmt.Sprint(Replay(h).Summary("m").Steps); strings.Contains(steps, "predict") {
+			t.Errorf("after a night that is %s: %s", state, steps)
+		}
+	}
+}
+
+func TestARemoteActionAwaitsItsDeployment(t *testing.T) {
+	remote := func() history {
+		return append(history{}.promoted(.9, .9), api.LoopEntry{Action: api.LoopRollback, Model: "m@1", IsRemote: true})
+	}
+
+	if summary := Replay(remote()).Summary("m"); !summary.AwaitsDeployment || summary.Steps[0].Command != "hone model deploy" {
+		t.Errorf("after the action: %+v", summary)
+	}
+	for _, action := range []string{api.LoopDeployed, api.LoopDeployFailed} {
+		if Replay(remote().act(action, "m@1")).AwaitsDeployment {
+			t.Errorf("the model still awaits its deployment after the action %s", action)
+		}
+	}
+}
+
+func TestAnAcceptedFallCoversItsOwnIntervalOnly(t *testing.T) {
+	fall := func(low, high float64) Problem {
+		return Problem{Summary: fmt.Sprint(low), fallen: &api.ModelFigure{Interval: &[2]float64{low, high}}}
+	}
+	accepted := []Problem{fall(.6, .7)}
+
+	if !fall(.55, .65).IsCoveredBy(accepted) || fall(.4, .5).IsCoveredBy(accepted) {
+		t.Error("only a figure below the accepted interval should be news")
 	}
 }

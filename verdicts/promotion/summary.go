@@ -1,7 +1,6 @@
 package promotion
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,87 +11,14 @@ import (
 
 // This file has what a person is told of a loop.
 
-const (
-	// An alert is raised after maxRefusals refused models in a row, or maxNightsWithoutPhotographs.
-	maxRefusals                 = 4
-	maxNightsWithoutPhotographs = 3
-	// maxNightsWithoutLabelStudio raises an alert long before the unsent questions expire.
-	maxNightsWithoutLabelStudio = 2
-	// maxNamedDatasets is the number of a model's datasets that a summary names.
-	maxNamedDatasets = 4
-)
-
-// Problem is a reason for an alert.
-type Problem struct {
-	// Key stays the same for as long as the problem lasts.
-	Key              string
-	Summary, Command string
-}
-
-// Problems returns what needs a person. name is the loop's.
-func (s *Standing) Problems(name string) (problems []Problem) {
-	add := func(key, command, format string, args ...any) {
-		problems = append(problems, Problem{key, fmt.Sprintf(format, args...), command})
-	}
-
-	if n := s.Last(); n != nil && n.State == api.NightFailed {
-		add("failed", "hone night --date "+n.Day,
-			"The night of %s has failed in the loop %s: %s. Production keeps its model. The night's log is in hone-results/%s/logs.",
-			n.Day, name, n.Reason, name)
-	}
-	if len(s.Refused) >= maxRefusals && !s.IsOnProbation() {
-		refused := last(s.Refused)
-		add("refusals", "hone model compare "+s.Production().Model.Name+" "+refused.Model.Name,
-			"The loop %s has refused %d models in a row, the last because %s. Repair the training, or accept the loss "+
-				"with hone model promote %s.", name, len(s.Refused), refused.Reason, refused.Day)
-	}
-	if n := s.waiting; n != nil && s.Hold == nil {
-		reason := strings.Replace(n.Reason, isHeld, ", and production was held on its night", 1)
-		add("waiting", "hone model promote "+n.Day+" --reason TEXT", "Model %s waits for a person: %s.", n.Model.Name, reason)
-	}
-	if s.IsOnProbation() {
-		add("restored", "hone model release", "The loop %s has restored %s, because %s. Check the training. No model is promoted "+
-			"until new answers show that one is sound, or you release production.", name, s.Hold.Model, s.Hold.Reason)
-	}
-	if earlier, now := s.fall(); now != nil {
-		add("accuracy", "hone status", "In the loop %s, the models in production had %s. Before that, they had %s.",
-			name, DescribeFigure(now), DescribeFigure(earlier))
-	}
-	if e := s.FailedDeployment; e != nil {
-		add("undelivered", "hone night", "Model %s is not deployed: %s. The next command tries again.", e.Model,
-			cmp.Or(e.Reason, "the command on_promotion has failed"))
-	}
-	hasFailed := func(p *api.NightPhotographs) bool { return p.LabelStudioFailed }
-	if nights := s.latestNightsThat(hasFailed); nights >= maxNightsWithoutLabelStudio {
-		add("label-studio", "hone night --check", "The loop %s has been unable to use Label Studio for %d nights. "+
-			"It gets no answers, and deletes no erased task.", name, nights)
-	}
-	hasNone := func(p *api.NightPhotographs) bool { return p.Imported == 0 }
-	if nights := s.latestNightsThat(hasNone); nights >= maxNightsWithoutPhotographs {
-		add("photographs", "hone night --check", "The loop %s has had no new photographs for %d nights. Check the camera and its folder.",
-			name, nights)
-	}
-	return append(problems, s.siteProblems(name)...)
-}
-
-// latestNightsThat counts the decided nights in a row, up to the last, whose photographs meet a condition.
-func (s *Standing) latestNightsThat(condition func(*api.NightPhotographs) bool) (count int) {
-	for _, n := range slices.Backward(s.Nights) {
-		if !IsDecided(n) {
-			continue
-		}
-		if n.Photographs == nil || !condition(n.Photographs) {
-			break
-		}
-		count++
-	}
-	return count
-}
+// maxNamedDatasets is the number of a model's datasets that a summary names.
+const maxNamedDatasets = 4
 
 // Summary describes the loop. Its steps are those that have no alert.
 func (s *Standing) Summary(name string) api.LoopSummary {
 	out := api.LoopSummary{Name: name, Last: s.Last(), Why: "No model has been promoted yet.", Steps: s.advice()}
 	if out.Last != nil {
+		out.Decision = s.describeLastNight()
 		out.Cost = describeCost(out.Last)
 	}
 
@@ -106,9 +32,7 @@ func (s *Standing) Summary(name string) api.LoopSummary {
 	out.Production = production.Model
 	out.Figure = s.figure()
 	out.Why = s.describePromotion()
-	if out.Last.State == api.NightRefused && out.Last != production {
-		out.Why += fmt.Sprintf(" The model of %s was refused.", out.Last.Day)
-	}
+	out.AwaitsDeployment = s.AwaitsDeployment
 	out.Quality = s.describeQuality(out.Figure)
 	out.Training = describeTraining(production)
 	out.Teacher = s.describeTeacher()
@@ -132,8 +56,73 @@ func (s *Standing) describePromotion() string {
 }
 
 func describeAuthor(e *api.LoopEntry) string {
+	return humanize.Optional(" by %s", e.Author) + humanize.Optional(" on %s", dayOf(e)) + humanize.Optional(" (%s)", e.Reason)
+}
+
+// dayOf returns the day of a night or an action. It is "" for an action that the server has yet to store.
+func dayOf(e *api.LoopEntry) string {
+	if e.Night != nil {
+		return e.Night.Day
+	}
 	day, _, _ := strings.Cut(e.At, "T")
-	return humanize.Optional(" by %s", e.Author) + humanize.Optional(" on %s", day) + humanize.Optional(" (%s)", e.Reason)
+	return day
+}
+
+func (s *Standing) describeLastNight() string {
+	n := s.Last()
+	switch n.State {
+	case api.NightRunning:
+		return fmt.Sprintf("The night of %s is running, or was killed.", n.Day)
+	case api.NightFailed:
+		return fmt.Sprintf("The night of %s has failed: %s.%s", n.Day, n.Reason, s.describeEarlierFailures())
+	case api.NightPromoted:
+		if n == s.Production() { // the summary has the reason already
+			return fmt.Sprintf("The model of %s was promoted.", n.Day)
+		}
+	}
+	_, story := s.Fate(n)
+	return "The model of " + n.Day + " " + story
+}
+
+// describeEarlierFailures returns a sentence, after a space, if the last night has not been the first to fail.
+func (s *Standing) describeEarlierFailures() string {
+	count := 0
+	for count < len(s.Nights) && s.Nights[len(s.Nights)-1-count].State == api.NightFailed {
+		count++
+	}
+	if count < 2 {
+		return ""
+	}
+	return fmt.Sprintf(" That makes %d failed nights in a row.", count)
+}
+
+// The states of a model that are not also those of a night.
+const (
+	InProduction = "in production"
+	Replaced     = "replaced"
+	RolledBack   = "rolled back"
+	PassedOver   = "passed over"
+)
+
+// Fate returns the state of a decided night's model today. story explains it, and completes a sentence whose subject is the
+// model.
+func (s *Standing) Fate(n *api.Night) (state, story string) {
+	verbs := map[string]string{api.NightPromoted: "was promoted", api.NightRefused: "was refused", api.NightWaiting: "was left to a person"}
+	story = fmt.Sprintf("%s, because %s.", verbs[n.State], n.Reason)
+
+	switch {
+	case n == s.Production() && s.unknown == "" && s.promotion.Night == nil:
+		return InProduction, story + " " + s.describePromotion()
+	case n == s.Production() && s.unknown == "":
+		return InProduction, story
+	case slices.Contains(s.Promoted, n):
+		return Replaced, story + " Another model has replaced it in production."
+	case slices.Contains(s.Promotions, n):
+		return RolledBack, story + " A rollback has taken it out of production."
+	case n.State == api.NightWaiting && n != s.waiting:
+		return PassedOver, story
+	}
+	return n.State, story
 }
 
 func describeTraining(n *api.Night) string {
@@ -146,9 +135,17 @@ func describeTraining(n *api.Night) string {
 	return text
 }
 
+// DescribeLabels returns a sentence on a loop's questions, or "" if it has asked none.
+func DescribeLabels(l api.LoopLabels) string {
+	if l.Asked == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s answered, of %s asked for so far.", humanize.Thousands(int64(l.Answered)), humanize.Count(l.Asked, "label"))
+}
+
 func describeCost(n *api.Night) string {
 	if n.State == api.NightRunning {
-		return fmt.Sprintf("The night of %s is running, or was killed.", n.Day)
+		return ""
 	}
 
 	money := ""
@@ -171,6 +168,13 @@ func (s *Standing) advice() []api.LoopStep {
 			Command: "hone night --date " + n.Day,
 		})
 	}
+	if s.AwaitsDeployment {
+		steps = append(steps, api.LoopStep{
+			Summary: "The project's folder does not have " + s.Production().Model.Name + " in production yet. " +
+				"The next night deploys it, and so does this command in that folder.",
+			Command: "hone model deploy",
+		})
+	}
 	if s.Hold != nil && !s.IsOnProbation() { // the loop's own rollback has an alert
 		verb := "held"
 		if s.Hold.Action == api.LoopRollback {
@@ -189,7 +193,7 @@ func (s *Standing) advice() []api.LoopStep {
 		})
 	}
 	steps = append(steps, s.challengerAdvice()...)
-	if n := s.Last(); s.LastChange() != nil && n.Photographs != nil && !n.Photographs.CanMeasure {
+	if n := s.LastDecided(); n != nil && s.LastChange() != nil && n.Photographs != nil && !n.Photographs.CanMeasure {
 		steps = append(steps, api.LoopStep{Summary: "To measure the models on today's photographs, add the key predict to hone.yaml."})
 	}
 	return steps
@@ -217,7 +221,7 @@ func (s *Standing) lossDespiteGain() *api.NightComparison {
 	if n == nil || n.State != api.NightRefused || n == s.Production() {
 		return nil
 	}
-	loss := refusingLoss(n)
+	loss := RefusingLoss(n)
 	if loss == nil || loss.Metric != "" || loss.New <= loss.Old || loss.WorstSlice == "" {
 		return nil
 	}

@@ -14,12 +14,6 @@ import (
 	"hone/verdicts/promotion"
 )
 
-// The files of the last keptNights nights stay, and so do the last keptModels promoted models. Some models stay for good.
-const (
-	keptNights = 7
-	keptModels = 7
-)
-
 // The folders within [Results].
 const (
 	logsDir       = "logs"
@@ -69,8 +63,7 @@ func (r Results) Prune(s *promotion.Standing) (err error) {
 	daysOf := func(nights []*api.Night) map[string]bool {
 		return lists.Set(lists.Map(nights, func(n *api.Night) string { return n.Day }))
 	}
-	lasting := s.Lasting()
-	for _, n := range lasting { // a model that was never promoted has no copy yet
+	for _, n := range s.Lasting() { // a model that was never promoted has no copy yet
 		if !filetree.Exists(r.copyDir(n.Day)) && filetree.Exists(n.Model.Path) {
 			if err := r.Keep(n); err != nil {
 				return err
@@ -79,15 +72,14 @@ func (r Results) Prune(s *promotion.Standing) (err error) {
 	}
 
 	isOfLoop := daysOf(s.Nights)
-	recent := lastOf(s.Nights, keptNights)
-	withCopies := slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels), lasting)
-	withResults := slices.Concat(recent, lastOf(s.Promoted, 2)) // a model may name other files of its {results} by their paths
+	kept := s.Retention()
+	withModels := daysOf(slices.Concat(kept.Recent, kept.WithCopies))
 	isKeptIn := map[string]map[string]bool{
-		r.Dir:                               daysOf(withResults),
-		filepath.Join(r.Dir, logsDir):       daysOf(recent),
-		filepath.Join(r.Dir, promotedDir):   daysOf(withCopies),
-		filepath.Join(r.Dir, classesDir):    daysOf(slices.Concat(recent, withCopies)),
-		filepath.Join(r.Dir, detectionsDir): daysOf(slices.Concat(recent, withCopies)),
+		r.Dir:                               daysOf(kept.WithResults),
+		filepath.Join(r.Dir, logsDir):       daysOf(kept.Recent),
+		filepath.Join(r.Dir, promotedDir):   daysOf(kept.WithCopies),
+		filepath.Join(r.Dir, classesDir):    withModels,
+		filepath.Join(r.Dir, detectionsDir): withModels,
 	}
 
 	published := r.published() // a person may have promoted an old model since the history was read
@@ -102,5 +94,3 @@ func (r Results) Prune(s *promotion.Standing) (err error) {
 	}
 	return err
 }
-
-func lastOf(nights []*api.Night, n int) []*api.Night { return nights[max(0, len(nights)-n):] }

@@ -8,14 +8,13 @@ import (
 // Chosen returns the night whose model a person's action puts into production. It is nil for a hold and a release.
 // day names the night of an api.LoopPromote, by its day or by its model.
 func (h *History) Chosen(action, day string) (night *api.Night, err error) {
-	promoted := h.Standing.Promoted
 	switch {
 	case h.Revision == 0:
 		err = loop.NotFound("", "the loop %s has had no night on this server: run hone night", h.Name)
-	case action == api.LoopRollback && len(promoted) < 2:
+	case action == api.LoopRollback && h.Standing.Predecessor() == nil:
 		err = loop.Conflict("", "the loop %s has no earlier promoted model", h.Name)
 	case action == api.LoopRollback:
-		night = promoted[len(promoted)-2]
+		night = h.Standing.Predecessor()
 	case action == api.LoopPromote:
 		night = h.Standing.NightOf(day)
 		if h.IsDecided(day) {

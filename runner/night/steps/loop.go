@@ -123,6 +123,21 @@ func (l *Loop) Act(ctx context.Context, action, day string, by api.Steer) error 
 	return nil
 }
 
+// Deploy deploys the model in production, unless the history is not that of this copy of the project.
+func (l *Loop) Deploy(ctx context.Context) error {
+	if _, err := l.History.Chosen("" /* action */, "" /* day */); err != nil {
+		return err
+	}
+	runner, _, err := l.World.Project.Identify()
+	if err != nil {
+		return err
+	}
+	if err := l.checkResults(plan.Turn{}, runner); err != nil {
+		return err
+	}
+	return l.deploy(ctx)
+}
+
 // deploy brings the folder production in line with the history, and runs on_promotion until that has succeeded once.
 // The history gets each failure, which raises an alert, and the success that ends the alert.
 //
@@ -165,7 +180,7 @@ func (l *Loop) deliver(ctx context.Context, night *api.Night, needsCommand bool)
 func (l *Loop) recordDelivery(ctx context.Context, entry api.LoopEntry, isNews bool) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout) // the command may have exceeded the time limit
 	defer cancel()
-	if isNews || l.History.Standing.FailedDeployment != nil {
+	if s := l.History.Standing; isNews || s.FailedDeployment != nil || s.AwaitsDeployment {
 		return l.addAction(ctx, entry)
 	}
 

@@ -142,6 +142,9 @@ func (l *Loop) checkResults(turn plan.Turn, runner string) error {
 		return err
 	}
 	l.unknown = results.Unknown
+	if results.IsAccepted && l.History.Standing.AwaitsDeployment { // a person has chosen to replace that model
+		l.unknown = ""
+	}
 
 	conflict := l.History.CheckResults(&results, runner)
 	if conflict == nil || !turn.TakeOver {

@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/queuename"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -53,7 +54,7 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (api.LoopList, error) {
 	}
 	attention := c.attention(ctx)
 	for _, l := range all {
-		out.Loops = append(out.Loops, summarise(l.Name, history.LoopEntries(&l), attention))
+		out.Loops = append(out.Loops, c.summarise(ctx, l.Name, history.LoopEntries(&l), attention))
 	}
 	return out, nil
 }
@@ -65,7 +66,7 @@ func (c *routes) show(ctx context.Context, in *route.Named) (api.Loop, error) {
 	}
 	entries := history.LoopEntries(&stored)
 	return api.Loop{
-		LoopSummary: summarise(in.Name, entries, c.attention(ctx)),
+		LoopSummary: c.summarise(ctx, in.Name, entries, c.attention(ctx)),
 		Revision:    stored.Revision,
 		Entries:     entries,
 		Terms:       stored.Terms,
@@ -78,8 +79,10 @@ func (c *routes) find(ctx context.Context, name string) (l state.Loop, exists bo
 }
 
 // summarise describes a loop, with the items of its space that need attention.
-func summarise(name string, entries []api.LoopEntry, attention []api.Attention) api.LoopSummary {
-	summary := promotion.Replay(entries).Summary(name)
+func (c *routes) summarise(ctx context.Context, name string, entries []api.LoopEntry, attention []api.Attention) api.LoopSummary {
+	standing := promotion.Replay(entries)
+	summary := standing.Summary(name)
+	summary.Labels = c.countLabels(ctx, name, standing.Camera())
 	studio := ""
 	if summary.Last != nil && summary.Last.Photographs != nil {
 		studio = summary.Last.Photographs.LabelStudio
@@ -88,6 +91,9 @@ func summarise(name string, entries []api.LoopEntry, attention []api.Attention) 
 	for _, item := range attention {
 		if item.Space == name {
 			step := api.LoopStep{Summary: item.Summary, Command: item.Command, Alert: item.Alert, Request: item.Request}
+			if item.Request == queuename.Of(standing.Camera()) {
+				step.Summary = "The label queue has " + humanize.Count(summary.Labels.Open, "photograph") + "."
+			}
 			if item.Request != "" && studio != "" {
 				step.Summary += " Label them in Label Studio, at " + humanize.Printable(studio)
 				step.Command = ""
@@ -96,6 +102,22 @@ func summarise(name string, entries []api.LoopEntry, attention []api.Attention) 
 		}
 	}
 	return summary
+}
+
+// countLabels counts the examples in the queue of a dataset.
+func (c *routes) countLabels(ctx context.Context, space, dataset string) (counts api.LoopLabels) {
+	var labelling state.Labelling
+	c.View(ctx, func(s *state.State) { labelling = s.Labelling(space) })
+	all := labelling.Queue(dataset, 0 /* also the expired requests */)
+	if all == nil {
+		return counts
+	}
+
+	unanswered, erased := labelling.Count(all)
+	counts.Asked = len(all.Examples) - erased
+	counts.Answered = counts.Asked - unanswered
+	counts.Open, _ = labelling.Count(labelling.Queue(dataset, time.Now().UnixMicro()))
+	return counts
 }
 
 type changeRequest struct {
@@ -115,7 +137,9 @@ func (c *routes) change(ctx context.Context, in *changeRequest) (api.LoopRevisio
 		return api.LoopRevision{}, err
 	}
 
-	content := api.LoopEntry{Night: entry.Night, Action: entry.Action, Model: entry.Model, IsAutomatic: entry.IsAutomatic}
+	content := entry // the state keeps the time, the author and the reason itself
+	content.At = ""
+	content.Steer = api.Steer{}
 	body, err := json.Marshal(content)
 	if err != nil {
 		return api.LoopRevision{}, err
@@ -149,6 +173,8 @@ func check(e *api.LoopEntry, s *promotion.Standing) error {
 		return invalid.Errorf("reason", "the action %s needs a reason", e.Action)
 	case isChoice && s.NightOf(e.Model) == nil:
 		return loop.NotFound("model", "no night has decided on the model %.200q", e.Model)
+	case isChoice && e.IsRemote && !new(s.Retention()).HasModel(s.NightOf(e.Model)):
+		return loop.Conflict("model", "the project no longer keeps the model %s", e.Model)
 	case isDelivery && (s.Production() == nil || s.Production().Model.Name != e.Model):
 		return loop.Conflict("model", "the model %.200q is not in production", e.Model)
 	case e.Night != nil:

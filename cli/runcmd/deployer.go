@@ -1,0 +1,49 @@
+package runcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"hone/api"
+	"hone/internal/wait"
+	"hone/program/child"
+	"hone/runner/project"
+)
+
+// deployRemoteActions runs hone model deploy whenever the project's loop awaits that, until ctx ends. A server never runs a
+// project's commands itself.
+func deployRemoteActions(ctx context.Context, client *api.Client, stderr io.Writer) {
+	const interval, afterFailure = time.Second, time.Minute
+
+	for pause := interval; wait.Sleep(ctx, pause); {
+		pause = interval
+		loops, _ := client.Loops(ctx) // the next round tries again
+		if !slices.ContainsFunc(loops, func(l api.LoopSummary) bool { return l.AwaitsDeployment }) {
+			continue
+		}
+
+		if err := runDeploy(ctx, stderr); err != nil {
+			fmt.Fprintf(stderr, "the model in production is not deployed: %v\n", err)
+			pause = afterFailure
+		} else {
+			fmt.Fprintln(stderr, "the model in production is deployed")
+		}
+	}
+}
+
+// runDeploy uses another process, which has its own working directory and its own handling of Ctrl-C.
+func runDeploy(ctx context.Context, stderr io.Writer) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	deploy := child.Command(context.WithoutCancel(ctx), self, "model", "deploy")
+	deploy.Dir = project.InRoot(".")
+	deploy.Env = os.Environ() // that command withholds the credentials from on_promotion
+	deploy.Stderr = stderr
+	return deploy.Run()
+}

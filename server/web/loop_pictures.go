@@ -1,0 +1,105 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/spec/usage"
+	"hone/verdicts"
+)
+
+const (
+	// glimpseSize is the number of pictures in each of the grids on a loop's page.
+	glimpseSize = 12
+	// picturesTimeout is how long the first paint waits for them. The page's forms must also work while SQL does not.
+	picturesTimeout = 250 * time.Millisecond
+)
+
+// loopPictures has the pictures on a loop's page.
+type loopPictures struct {
+	// Night is the night of Photographs and Samples, or nil.
+	Night                *api.Night
+	Photographs, Samples glimpse
+}
+
+// glimpse shows some samples of a dataset version. It is zero if there is no such version.
+type glimpse struct {
+	// URL leads to all samples.
+	URL     string
+	Gallery deferred[gallery]
+}
+
+func (p *loopPictures) load(r *request, l *nightlyLoop) {
+	p.Night = shownNight(l.Nights)
+	if p.Night == nil {
+		return
+	}
+
+	loader := r.patientLoader(picturesTimeout)
+	if photographs := p.Night.Photographs; photographs != nil && photographs.Dataset != "" {
+		p.Photographs.URL = datasetURL(photographs.Dataset)
+		p.Photographs.load(r, loader, l.Name, photographs.Dataset)
+	}
+	if campaign, round, err := usage.ParseVersioned(p.Night.Round); err == nil && round > 0 {
+		p.Samples.URL = fmt.Sprint(campaignURL(campaign), "/samples?round=", round)
+		p.Samples.load(r, loader, l.Name, p.Night.Round)
+	}
+	loader.wait()
+}
+
+// shownNight returns the newest night that has ended with photographs or, in a loop without any, with samples. It may return nil.
+func shownNight(nights []*api.Night) (shown *api.Night) {
+	for _, n := range slices.Backward(nights) {
+		switch {
+		case n.State == api.NightRunning:
+		case n.Photographs != nil && n.Photographs.Dataset != "":
+			return n
+		case n.Round != "" && shown == nil:
+			shown = n
+		}
+	}
+	return shown
+}
+
+// load loads the samples that a version, NAME@VERSION, has added.
+func (g *glimpse) load(r *request, loader *deferredLoader, space, version string) {
+	type row struct {
+		Digest  loop.Digest
+		Example string
+		Total   int64
+	}
+
+	g.Gallery.load(loader, func(ctx context.Context) (out gallery, _ error) {
+		name, round, err := usage.ParseVersioned(version)
+		if err != nil {
+			return out, err
+		}
+		tables, err := r.tables(ctx, space)
+		if err != nil {
+			return out, err
+		}
+		query := queries.Text("glimpse_of_round", tables.Schema, name, round, glimpseSize)
+		rows, err := cachedCurrent(ctx, r, []any{query}, func(ctx context.Context) ([]row, error) {
+			return verdicts.Rows[row](ctx, &tables, query)
+		})
+		if err != nil || len(rows) == 0 {
+			return out, err
+		}
+
+		out, err = r.tiles(ctx, lists.Map(rows, func(found row) loop.Digest { return found.Digest }), api.ThumbnailOptions{})
+		out.ID = "-" + name
+		out.Matching = rows[0].Total
+		for i := range out.Tiles {
+			out.Tiles[i].Sample = fmt.Sprint(i + 1)
+			out.Tiles[i].Name = rows[i].Example
+			out.Tiles[i].URL = "/examples/" + url.PathEscape(space) + "/" + rows[i].Digest.String()
+		}
+		return out, err
+	})
+}
