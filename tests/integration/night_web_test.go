@@ -72,7 +72,8 @@ func TestHoneOpenDeploysARollbackFromItsPageC51(t *testing.T) {
 
 	command := exec.Command(honeBinary(t), "open", "--no-browser")
 	command.Dir = p.dir
-	open := launch(t, t.ArtifactDir(), "open", command, []string{"HONE_SERVER="})
+	command.Env = append(os.Environ(), "HONE_SERVER=")
+	open := launch(t, t.ArtifactDir(), "open", command, nil)
 	awaitLog := func(text string) {
 		await.For(t, text, func() error { return await.That(strings.Contains(endOfLog(open.log), text), endOfLog(open.log)) })
 	}
