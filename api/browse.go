@@ -152,7 +152,7 @@ type AccuracyOptions struct {
 	Control string `query:"control" example:"uniform" doc:"A campaign of the same space to compare with, or - for none. Default: the experiment's control, or else the space's only campaign with the strategy uniform"`
 	Exam    string `query:"exam" example:"exam.eval" doc:"The evaluation set, or - for the outcomes that each campaign learns from. Default: a set on which both campaigns' newest models were evaluated, held out if possible"`
 
-	PreferReal bool `query:"prefer_real" doc:"Chart only real examples, if a model has results on any. The verdict is not affected"`
+	PreferReal bool `query:"prefer_real" doc:"Chart only real examples, if the newest model, or one since the campaign's first round, has results on any. The verdict is not affected"`
 	Latest     bool `query:"latest" doc:"Only the newest point of the whole space, and the control's counterpart. That is much cheaper for a long history"`
 }
 

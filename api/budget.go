@@ -98,6 +98,7 @@ type CostRow struct {
 	Millis   uint64 `json:"generator_millis" doc:"Generator time in milliseconds"`
 	Cost     Micros `json:"cost_micros" doc:"In millionths of the currency; 0 for campaigns without a price"`
 	Currency string `json:"currency,omitempty"`
+	Deleted  bool   `json:"deleted,omitempty" doc:"Whether the campaign was deleted"`
 }
 
 // CostReport is the response to GET /v1/costs.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/url"
 	"strconv"
+
+	"hone/loop/space"
 )
 
 // The states of a campaign.
@@ -46,6 +48,7 @@ type Counts struct {
 //	running          Halt          it is stalled: it cannot proceed, although no user paused it
 //	paused, closed   Steered       who did that, and why. With Steered.Halt, it was Hone: no samples pass the gates
 //	done_short       Reasons       why samples were abandoned
+//	done, done_short Stopped       it has ended early, because of a stop condition or its spending limit
 type Campaign struct {
 	Name  string `json:"name" example:"loop"`
 	State string `json:"state" enum:"running,paused,done,done_short,closed" doc:"done: every quota is committed. done_short: some samples were abandoned, see reasons. paused: no round is decided and no unit is leased until it is resumed. closed: a user ended it"`
@@ -122,6 +125,16 @@ type Campaign struct {
 	ExpiredRounds    int    `json:"expired_rounds,omitempty" doc:"The samples of the rounds from 1 to this number have expired"`
 	Unsealed         string `json:"unsealed,omitempty" doc:"The versions of its model lines that have outcomes but are not sealed, as text"`
 	NewerSpace       string `json:"newer_space,omitempty" doc:"Whether the campaign will adopt a newer version of its space, as text"`
+
+	Stopped     *Stopped         `json:"stopped,omitempty" doc:"Set if a stop condition or its spending limit has ended it early"`
+	SignOffBans []space.Override `json:"sign_off_bans,omitempty" doc:"The slices that have failed their sign-off, and that later rounds therefore do not boost"`
+}
+
+// Stopped says why a campaign has ended with less than a user had requested.
+type Stopped struct {
+	Reason  string `json:"reason" doc:"The stop condition with its figures, or the spending limit"`
+	Rounds  int    `json:"wanted_rounds,omitempty" doc:"The rounds that were requested. Omitted if there was no last round"`
+	Samples uint64 `json:"wanted_samples,omitempty" doc:"The training samples that were requested. Omitted if there was no last round"`
 }
 
 // Staging is a campaign's use of staging space. No unit is leased while Staged and Leased together reach Limit.

@@ -224,6 +224,8 @@ type Withdrawn struct {
 	Samples  int      `json:"samples" doc:"Samples withdrawn by this request, excluding those withdrawn earlier"`
 	Versions []string `json:"versions" example:"loop@3" doc:"The dataset versions that contain one of the samples and now carry an advisory"`
 	Names    []string `json:"names,omitempty" example:"loop/r3-t0-i17-a0" doc:"The names of the first 20 withdrawn samples"`
+
+	NotReplaced string `json:"not_replaced,omitempty" example:"campaign loop is closed" doc:"Why nothing replaces one or more of the withdrawn samples that were generated"`
 }
 
 // WithdrawUnits is the request of POST /v1/workers/{name}/withdraw.

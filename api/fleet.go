@@ -21,6 +21,7 @@ type Status struct {
 	ViewSequence  uint64            `json:"view_sequence" doc:"Queries reflect all changes up to this sequence"`
 	Campaigns     []CampaignSummary `json:"campaigns"`
 	Workers       []Worker          `json:"workers"`
+	Absent        []AbsentWorker    `json:"absent_workers,omitempty" doc:"The workers that are not connected, and that were lost or are held"`
 	Disk          *Disk             `json:"disk,omitempty" doc:"Disk usage by kind. Omitted until the files have been counted once"`
 }
 
@@ -47,6 +48,14 @@ type Worker struct {
 	Cards    []loop.Card `json:"cards,omitempty" doc:"The worker's GPUs, as measured a few seconds ago"`
 	// Loading covers the worker's processes that have produced samples.
 	Loading float64 `json:"loading_seconds,omitempty" doc:"Time spent loading generators since the worker connected, summed over all processes. It is not charged to any sample"`
+}
+
+// AbsentWorker is a worker that is not connected, and that was lost or is held, or both.
+type AbsentWorker struct {
+	Name string `json:"name"`
+	Lost string `json:"lost,omitempty" format:"date-time" doc:"When it disconnected without returning its units. The leader remembers that for an hour, or until a user releases the worker"`
+	Held string `json:"held,omitempty" format:"date-time" doc:"Since when it is held"`
+	Why  string `json:"why,omitempty" doc:"The reason for the hold, and the user who set it, if any"`
 }
 
 // Status returns the status of the server and its workers.

@@ -80,6 +80,7 @@ const (
 type FleetWorker struct {
 	Worker
 	Connected string   `json:"connected,omitempty" format:"date-time" doc:"When it connected to the leader. Omitted if it is not connected"`
+	Lost      string   `json:"lost,omitempty" format:"date-time" doc:"As in AbsentWorker"`
 	Recent    float64  `json:"recent_samples_per_second" doc:"Commits in the last minute"`
 	Loaded    []string `json:"loaded,omitempty" doc:"The generators that the scheduler has it keep in memory, most recently used first, as NAME@VERSION"`
 }
@@ -89,6 +90,7 @@ type FleetWorker struct {
 type FleetTotals struct {
 	Workers     int      `json:"workers"`
 	Unhealthy   int      `json:"unhealthy" doc:"Workers that have a standing, or a GPU with a fault, ECC errors or thermal throttling"`
+	Lost        int      `json:"lost,omitempty" doc:"Workers that were lost in the last hour. No other total includes them"`
 	Idle        int      `json:"idle" doc:"Workers without a unit"`
 	Slots       int      `json:"slots"`
 	Busy        int      `json:"busy" doc:"The slots in use"`
@@ -102,6 +104,8 @@ type Fleet struct {
 	Workers []FleetWorker `json:"workers"`
 	Total   int           `json:"total" doc:"The number of workers that match the query, on all pages"`
 	Totals  FleetTotals   `json:"totals"`
+
+	Absent []AbsentWorker `json:"absent_workers,omitempty" doc:"The workers that are not connected, and that were lost or are held, whatever the query selects"`
 }
 
 // GPUProblem describes what is wrong with a GPU, or returns "". Reaching the power limit is normal.
@@ -122,7 +126,7 @@ func (c *Client) Fleet(ctx context.Context, only string, q ListQuery) (Fleet, er
 	return get[Fleet](ctx, c, "/v1/fleet", q.values("only", only))
 }
 
-// Worker returns a worker that is connected or that a user has held.
+// Worker returns a worker that is connected, held or lost.
 func (c *Client) Worker(ctx context.Context, name string) (FleetWorker, error) {
 	return get[FleetWorker](ctx, c, v1Path("workers", name), nil)
 }

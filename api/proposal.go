@@ -85,6 +85,8 @@ type ShareChange struct {
 	From  float64           `json:"from"`
 	To    float64           `json:"to"`
 	Quota uint64            `json:"quota,omitempty" doc:"The component's number of training samples"`
+
+	Components []int `json:"components,omitempty" doc:"In a preview: the numbers of the decision's training components that have this share"`
 }
 
 // FactorChange is the change in the level shares of a factor.

@@ -48,7 +48,7 @@ type SampleScore struct {
 	Score float64 `json:"score"`
 }
 
-// Made is the lineage of a committed sample: why it was generated and where it was used.
+// Made is the lineage of a sample: why it was generated and where it was used.
 type Made struct {
 	Sample      string   `json:"sample" example:"loop/r3-t2-i17-a0"`
 	Campaign    string   `json:"campaign" doc:"The campaign or, for an imported sample, the dataset"`
@@ -62,13 +62,15 @@ type Made struct {
 	TiltedBy    []string `json:"tilted_by,omitempty" doc:"The model versions whose sample scores tilted the distribution that it was drawn from"`
 	Policy      string   `json:"policy,omitempty"`
 	Generator   string   `json:"generator,omitempty"`
-	Withdrawn   string   `json:"withdrawn,omitempty" doc:"For an imported sample that was withdrawn: the reasons given for withdrawals from its dataset. Also set for a reviewed sample that was withdrawn"`
+	Withdrawn   string   `json:"withdrawn,omitempty" doc:"For an imported sample that was withdrawn: the reasons given for withdrawals from its dataset. Also set for a generated sample that was withdrawn"`
 	Expired     bool     `json:"expired,omitempty" doc:"Whether its campaign's keep_rounds has made its bytes unreadable"`
 	Datasets    []string `json:"datasets,omitempty" doc:"The dataset versions that contain it"`
 	Models      []string `json:"models,omitempty" doc:"The model versions trained on one of those datasets, or possibly on a guess for the sample"`
 	NamedAfter  []string `json:"named_after,omitempty" doc:"Model versions with no recorded training data whose name refers to one of those datasets, as detector@loop.3 does to loop@3"`
 
 	Assets []string `json:"assets,omitempty" example:"item=bottles/green" doc:"The asset that each factor drew"`
+
+	Withdrawal *Withdrawal `json:"withdrawal,omitempty" doc:"Who withdrew a generated sample, and why"`
 
 	Review     *Review `json:"review,omitempty" doc:"A reviewer's judgement on it"`
 	RejectedBy string  `json:"rejected_by,omitempty" doc:"For a reviewed attempt that was never committed: the gate that rejected it"`

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -77,6 +78,24 @@ type ReviewItem struct {
 	Withdrawn  bool               `json:"withdrawn,omitempty" doc:"It was withdrawn, so its scores and files are no longer available"`
 	Review     *Review            `json:"review,omitempty" doc:"Its judgement; omitted while it is pending"`
 	Files      []ReviewFile       `json:"files,omitempty" doc:"Its members. Only the route for one sample lists them"`
+
+	Withdrawal  *Withdrawal `json:"withdrawal,omitempty" doc:"Who withdrew it, and why"`
+	NotReplaced string      `json:"not_replaced,omitempty" example:"campaign loop is closed" doc:"For a committed sample: why nothing would replace it if it were withdrawn now. Omitted if its campaign would"`
+}
+
+// Withdrawal records that a user has withdrawn a sample, directly or by a verdict.
+type Withdrawal struct {
+	Author string `json:"author,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	At     string `json:"at" format:"date-time"`
+}
+
+// String formats the withdrawal as "by ann: the label is mirrored". It is empty for a nil Withdrawal.
+func (w *Withdrawal) String() string {
+	if w == nil {
+		return ""
+	}
+	return strings.TrimSuffix("by "+cmp.Or(w.Author, "a user")+": "+w.Reason, ": ")
 }
 
 // ReviewFile is a member of a sample.
@@ -99,7 +118,8 @@ func (r *Review) String() string {
 	if r == nil {
 		return ""
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%s by %s: %s", r.Verdict, r.Author, r.Reason), ": ")
+	verdict := strings.ReplaceAll(string(r.Verdict), "_", " ")
+	return strings.TrimSuffix(fmt.Sprintf("%s by %s: %s", verdict, r.Author, r.Reason), ": ")
 }
 
 // Verdicts gives one verdict to several samples.
@@ -117,6 +137,8 @@ type VerdictsRecorded struct {
 	Duplicates int      `json:"duplicates" doc:"The number of samples that already had this judgement"`
 	Withdrawn  int      `json:"withdrawn" doc:"The number of committed samples that were withdrawn"`
 	Versions   []string `json:"versions" doc:"The dataset versions that contain a withdrawn sample, and now have an advisory"`
+
+	NotReplaced string `json:"not_replaced,omitempty" example:"campaign loop is closed" doc:"Why nothing replaces one or more of the withdrawn samples"`
 }
 
 // ReviewQueue returns a page of a campaign's review queue.

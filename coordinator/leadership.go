@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -162,6 +163,28 @@ func (l *Leadership) Worker(name string) (leader.Worker, bool) {
 		return leader.Worker{}, false
 	}
 	return l.leader.Worker(name)
+}
+
+// LostWorkers returns the workers that were lost recently, the oldest first; none on a follower.
+func (l *Leadership) LostWorkers() []leader.LostWorker {
+	if l == nil {
+		return nil
+	}
+	return l.leader.LostWorkers(time.Now())
+}
+
+// WhyNotReplaced says why nothing replaces a sample of a round that is withdrawn now, or returns "". A follower does
+// not know whether the campaign has reached its spending limit.
+func (l *Leadership) WhyNotReplaced(s *state.State, campaign string, round int) string {
+	switch obstacle := s.ObstacleToReplacing(campaign, round); {
+	case obstacle == state.ObstacleClosed:
+		return "campaign " + campaign + " is closed"
+	case obstacle == state.ObstacleKeptRounds:
+		return fmt.Sprintf("campaign %s no longer keeps round %d (keep_rounds)", campaign, round)
+	case l != nil && l.leader.OutOfMoney(campaign):
+		return "campaign " + campaign + " has reached its spending limit"
+	}
+	return ""
 }
 
 // LoadedGenerators returns the generators that a worker is planned to have in memory, most recently used first.

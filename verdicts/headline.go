@@ -80,6 +80,11 @@ func (r *Request) Headline(ctx context.Context, campaign, preferred string) (*He
 	if err != nil || len(models) == 0 {
 		return nil, err
 	}
+
+	// A model from before the first round says nothing about those that were trained on the campaign's samples.
+	if models[campaign].Round == 0 && newest.Round > 0 {
+		return nil, nil //nolint:nilnil // the campaign has no headline
+	}
 	return try(models[campaign], r.EvalSet)
 }
 

@@ -179,6 +179,10 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 			"the gates keep using a retired reference until hone campaign gates replaces it: "+reference)
 	}
 
+	for _, ban := range c.SignOffBans {
+		fields = append(fields, "banned", strings.Join(api.Where(ban.Slice), " ∧ ")+" ("+ban.Reason+")")
+	}
+
 	fields = append(fields, "took", generatorTime(c))
 	if c.Cost != nil && c.Cost.Money != nil {
 		fields = append(fields, "cost", c.Cost.Text())

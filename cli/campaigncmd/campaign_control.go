@@ -305,7 +305,7 @@ func stateSince(c *api.Campaign) string {
 	return c.State + " since " + humanize.UTC(lastControl.At) + humanize.Optional(" by %s", lastControl.Author)
 }
 
-// stateReason returns the reason given for the campaign's state, or the stop condition that ended it early.
+// stateReason returns the reason given for the campaign's state, or why it has ended early.
 func stateReason(c *api.Campaign) string {
 	stallReason, lastControl := c.Halt, c.Steered
 	switch {
@@ -316,11 +316,8 @@ func stateReason(c *api.Campaign) string {
 			return "" // shown under "waiting for" instead
 		}
 		return lastControl.Reason
-	case len(c.Amendments) > 0 && strings.HasPrefix(c.State, api.CampaignDone): // done or done_short
-		// A stop condition (the key until) ends a campaign through an amendment whose reason names the condition.
-		if reason := c.Amendments[len(c.Amendments)-1].Reason; strings.HasPrefix(reason, "until[") {
-			return reason
-		}
+	case c.Stopped != nil:
+		return c.Stopped.Reason
 	}
 	return ""
 }

@@ -212,5 +212,5 @@ func describeEvidence(r *api.Round) string {
 
 // failureRateClause returns the clause that gives the failure rate of a decision's evidence, or "" if it is not known.
 func failureRateClause(d *api.Decision) string {
-	return humanize.Optional(", of which %s failed", humanize.FailureRate(d.FailureRate))
+	return humanize.Optional(", of which %s failed (newer models weigh more)", humanize.FailureRate(d.FailureRate))
 }

@@ -49,8 +49,8 @@ Example:
 				Flags: append(cmdutil.AuditFlags(),
 					flags.Strings("only",
 						"among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable")),
-				Description: `A digest selects every sample with that content. Their campaign generates replacements, except for
-imported samples. A dataset's name without a version leaves the samples out. Published versions
+				Description: `A digest selects every sample with that content. Their campaign generates replacements, unless it is closed;
+imported samples get none. A dataset's name without a version leaves the samples out. Published versions
 keep their data and get an advisory. The replacements are
 published in NAME.revised and in later rounds.
 
@@ -82,6 +82,9 @@ Example:
 							fmt.Fprintf(w, "%d samples are withdrawn\n", out.Samples)
 						}
 
+						if out.NotReplaced != "" {
+							fmt.Fprintln(w, "Not replaced:", humanize.Printable(out.NotReplaced))
+						}
 						if out.Samples > len(request.Digests) {
 							cmdutil.Paragraph(w, "",
 								"Several samples had the same bytes (--only selects among them): "+

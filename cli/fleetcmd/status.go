@@ -73,6 +73,7 @@ func writeStatus(w io.Writer, s *api.Status, writeCampaigns func()) {
 
 	fmt.Fprintln(w)
 	writeWorkers(w, s.Workers)
+	writeAbsentWorkers(w, s.Absent)
 }
 
 // diskFields returns the labels and values of the lines about disk usage.
@@ -150,6 +151,19 @@ func writeWorkers(w io.Writer, workers []api.Worker) {
 			worker.Committed, worker.Rejected, perSecond(worker.Rate), loading, poolName(worker.Pool))
 	}, "LOADING", "POOL") // these columns are left out if they are empty
 	writeWorkerStatuses(w, workers)
+}
+
+// writeAbsentWorkers lists the workers that are not connected, and that were lost or are held.
+func writeAbsentWorkers(w io.Writer, absent []api.AbsentWorker) {
+	if len(absent) == 0 {
+		return
+	}
+
+	fmt.Fprintln(w)
+	cmdutil.WriteList(w, []string{"NOT CONNECTED", "LOST", "HELD SINCE", "WHY"}, absent,
+		func(a api.AbsentWorker) []string {
+			return cmdutil.Row(a.Name, humanize.UTC(a.Lost), humanize.UTC(a.Held), a.Why)
+		}, "LOST", "HELD SINCE", "WHY")
 }
 
 // writeWorkerStatuses lists the workers that do not get their full share of work, with the reason.

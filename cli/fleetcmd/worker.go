@@ -35,7 +35,10 @@ automatic decision. hone work starts a worker.`,
 					if err != nil {
 						return err
 					}
-					return cmdutil.Show(cmd, s.Workers, func(w io.Writer) { writeWorkers(w, s.Workers) })
+					return cmdutil.Show(cmd, s.Workers, func(w io.Writer) {
+						writeWorkers(w, s.Workers)
+						writeAbsentWorkers(w, s.Absent)
+					})
 				}),
 			},
 			{
@@ -62,13 +65,14 @@ automatic decision. hone work starts a worker.`,
 
 // writeWorker prints the details of one worker.
 func writeWorker(w io.Writer, shown *shownWorker) {
-	if len(shown.Generators) > 0 { // only a connected worker has generators
+	if shown.Connected != "" {
 		writeWorkers(w, []api.Worker{shown.Worker})
 		if shown.Idle != "" {
 			fmt.Fprintf(w, "\nIt is not fully utilized: %s.\n", humanize.Printable(shown.Idle))
 		}
 	} else {
-		fmt.Fprintf(w, "worker %s is not connected\n", humanize.Printable(shown.Name))
+		fmt.Fprintf(w, "worker %s is not connected%s\n", humanize.Printable(shown.Name),
+			humanize.Optional(": it was lost at %s, while generating", humanize.UTC(shown.Lost)))
 	}
 
 	writePool(w, shown.Pool)

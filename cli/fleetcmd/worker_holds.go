@@ -3,6 +3,7 @@ package fleetcmd
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -16,7 +17,7 @@ import (
 
 // shownWorker is a worker with its holds, most recent first.
 type shownWorker struct {
-	api.Worker
+	api.FleetWorker
 	Holds []shownHold `json:"holds,omitempty"`
 }
 
@@ -30,19 +31,14 @@ type shownHold struct {
 	Doubtful  json.Number `json:"doubtful"`
 }
 
-// findWorker fetches a worker that is connected or has been held.
-func findWorker(ctx context.Context, client *api.Client, name string) (shownWorker, error) {
-	worker := shownWorker{Worker: api.Worker{Name: name, Generators: []string{}}}
-	status, err := client.Status(ctx)
-	if err != nil {
+// findWorker fetches a worker that is connected or lost, or has been held.
+func findWorker(ctx context.Context, client *api.Client, name string) (worker shownWorker, err error) {
+	worker.FleetWorker, err = client.Worker(ctx, name)
+	unknown := errors.Is(err, loop.ErrNotFound)
+	if unknown {
+		worker.Worker = api.Worker{Name: name, Generators: []string{}}
+	} else if err != nil {
 		return worker, err
-	}
-	connected := false
-	for _, w := range status.Workers {
-		if w.Name == name {
-			worker.Worker = w
-			connected = true
-		}
 	}
 
 	table, err := client.OwnSQL(ctx, queries.Text("holds", name), 0)
@@ -54,7 +50,7 @@ func findWorker(ctx context.Context, client *api.Client, name string) (shownWork
 		return worker, err
 	}
 
-	if !connected && len(worker.Holds) == 0 {
+	if unknown && len(worker.Holds) == 0 {
 		return worker, fmt.Errorf("no worker %q is connected: %w", name, loop.ErrNotFound)
 	}
 	return worker, nil

@@ -147,6 +147,9 @@ func recordVerdicts(ctx context.Context, cmd *cli.Command, campaign string, samp
 			fmt.Fprintf(w, "; %d withdrawn", out.Withdrawn)
 		}
 		fmt.Fprintln(w)
+		if out.NotReplaced != "" {
+			fmt.Fprintln(w, "Not replaced:", humanize.Printable(out.NotReplaced))
+		}
 		cmdutil.WriteOptional(w, "Published versions that now have an advisory: %s\n", out.Versions...)
 	})
 }
@@ -282,6 +285,7 @@ func writeItems(w io.Writer, items []api.ReviewItem) {
 			"queued", strings.Join(item.Why, "; "),
 			"scores", strings.Join(scores, " "),
 			"files", humanize.List(files),
-			"review", item.Review.String())
+			"review", item.Review.String(),
+			"withdrawn", item.Withdrawal.String())
 	}
 }

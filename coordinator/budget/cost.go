@@ -95,6 +95,7 @@ func Group(rows []api.CostRow, by ...string) []api.CostRow {
 			Slice:    keep(api.BySlice, r.Slice),
 			Cause:    keep(api.ByCause, r.Cause),
 			Currency: r.Currency,
+			Deleted:  r.Deleted && slices.Contains(by, api.ByCampaign),
 		}
 		sum := key
 		sum.Millis = add(sums[key].Millis, r.Millis)

@@ -50,6 +50,8 @@ type Leader struct {
 	// deadline of those that have not returned.
 	disconnected []absence
 	reconnectBy  map[string]time.Time
+	// lost are those that did not return in time, oldest first.
+	lost []LostWorker
 	// idle are the sessions with unfilled capacity, longest waiting first.
 	idle []*session
 
@@ -216,6 +218,7 @@ func (l *Leader) Tick(s *state.State, now time.Time) []schedule.Grant {
 		if entry := l.disconnected[0]; l.reconnectBy[entry.worker].Equal(entry.until) {
 			delete(l.reconnectBy, entry.worker)
 			l.schedule.Leave(entry.worker, now)
+			l.recordLoss(entry, now)
 		}
 		l.disconnected = l.disconnected[1:]
 	}

@@ -187,6 +187,9 @@ func (l *Leader) updateAllowance(s *state.State, name string) {
 	l.meters.exhausted[name] = remaining < 1
 }
 
+// OutOfMoney reports whether a campaign has reached its spending limit.
+func (l *Leader) OutOfMoney(campaign string) bool { return l.meters.exhausted[campaign] }
+
 // affordableMillis is how many milliseconds a campaign that has a price can still pay for.
 func (l *Leader) affordableMillis(spec *loop.Campaign, spent state.Spent) float64 {
 	if spec.Price.PerMillion != nil {

@@ -262,18 +262,29 @@ func (d *Decision) Override(pins, bans []space.Override) {
 
 	banned := activeSlices(d.Space, d.Budget.Bans, d.Budget.Day)
 	exempt := activeSlices(d.Space, pins, d.Budget.Day)
-	for _, n := range d.signOffs {
-		containsPin := containsAny(n.Slice, exempt)
+	d.Budget.Bans = append(d.Budget.Bans, bansAfter(d.signOffs, d.Space, banned, exempt)...)
+}
+
+// SignOffBans returns the bans that a campaign's next round gets because of failed sign-offs, unless a user amends it.
+func SignOffBans(s *state.State, campaign *state.Campaign) []space.Override {
+	return bansAfter(signOffs(s, campaign), s.CampaignSpace(campaign).Space, nil /* banned */, nil /* pinned */)
+}
+
+// bansAfter returns a ban for each slice that has failed its sign-off, is not banned yet, and contains no pinned slice.
+func bansAfter(signOffs []NewSlice, in *loop.Space, banned, pinned []loop.Slice) (bans []space.Override) {
+	for _, n := range signOffs {
+		containsPin := containsAny(n.Slice, pinned)
 		alreadyBanned := slices.ContainsFunc(banned, n.Slice.Within)
 		if n.SignOff != SignOffFailed || containsPin || alreadyBanned {
 			continue
 		}
 		banned = append(banned, n.Slice)
-		d.Budget.Bans = append(d.Budget.Bans, space.Override{
-			Slice:  d.Space.Names(n.Slice),
+		bans = append(bans, space.Override{
+			Slice:  in.Names(n.Slice),
 			Author: state.SystemAuthor,
 			Reason: fmt.Sprintf("%s: %d of %d samples of round %d accepted",
 				failedSignOff, n.Accepted, n.Reviewed, n.Round),
 		})
 	}
+	return bans
 }

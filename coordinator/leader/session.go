@@ -59,6 +59,8 @@ type session struct {
 type absence struct {
 	worker string
 	until  time.Time
+	// preemptible means that its pool expects preemptions.
+	preemptible bool
 }
 
 // Assignment is a set of new leases for a worker.
@@ -88,6 +90,7 @@ func (l *Leader) Join(s *state.State, id string, w loop.Worker, now time.Time) {
 	l.workers[w.Name] = joined
 	l.slots += w.Slots
 	delete(l.reconnectBy, w.Name)
+	l.forgetLoss(w.Name)
 	l.recheckCampaigns(s, &w)
 	l.schedule.Join(w, now)
 	l.restoreStatus(joined)
@@ -105,7 +108,7 @@ func (l *Leader) Leave(s *state.State, id string, now time.Time) (worker string,
 
 	l.endSession(s, sess, now)
 	if l.schedule.HasUndelivered(sess.worker.Name) {
-		entry := absence{sess.worker.Name, now.Add(l.options.ReconnectWindow)}
+		entry := absence{sess.worker.Name, now.Add(l.options.ReconnectWindow), sess.worker.Pool.Preemptions > 0}
 		l.disconnected = append(l.disconnected, entry)
 		l.reconnectBy[entry.worker] = entry.until
 	} else {

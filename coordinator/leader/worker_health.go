@@ -324,6 +324,7 @@ func (l *Leader) ApplyWorkerState(s *state.State, worker string) {
 	}
 	if s.SteeredWorker(worker).To == state.WorkerFree {
 		l.applyHealthChanges(l.health.Release(worker))
+		l.forgetLoss(worker)
 	}
 	l.wants.Dispatch = true
 }

@@ -120,6 +120,27 @@ func (p *pilot) lastStatus(name string) (api.Node, time.Time, bool) {
 	return status, p.lastContact[raft.ServerID(name)].at, ok
 }
 
+// SilentNodes returns, for each member that has not responded to this leader for maxContact, when it last did, or when
+// the term began. A follower monitors no node.
+func (n *Node) SilentNodes() map[string]time.Time {
+	servers, err := n.configuration()
+	if err != nil || !n.Leading() {
+		return nil
+	}
+
+	n.pilot.mu.Lock()
+	defer n.pilot.mu.Unlock()
+
+	silent := map[string]time.Time{}
+	for _, server := range servers {
+		last, monitored := n.pilot.lastContact[server.ID]
+		if monitored && string(server.ID) != n.o.Name && time.Since(last.at) >= maxContact {
+			silent[string(server.ID)] = last.at
+		}
+	}
+	return silent
+}
+
 // AutopilotConfig returns the health thresholds.
 func (p *pilot) AutopilotConfig() *autopilot.Config {
 	return &autopilot.Config{

@@ -633,6 +633,8 @@ type Revoke struct {
 	Imported []ImportedSample `cbor:"4,keyasint,omitempty"`
 	// Revise requests that the campaign's dataset versions be republished with the replacements.
 	Revise bool `cbor:"5,keyasint,omitempty"`
+	// Digests is empty, or has the digest of each of Samples. Each withdrawal is then recorded: see [Withdrawal].
+	Digests []loop.Digest `cbor:"6,keyasint,omitempty"`
 }
 
 // ImportedSample identifies a sample of an imported dataset; Name.Round is the dataset version.

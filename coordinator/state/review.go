@@ -83,6 +83,8 @@ func (ReviewsRecorded) event() {}
 type reviewState struct {
 	// verdicts are in log order. An overruled acceptance stays in the list.
 	verdicts []Review
+	// withdrawals are the latest that were not made by a verdict.
+	withdrawals []Withdrawal
 	// kept are the packs of rejected samples.
 	kept []loop.Object
 	// calibration has the scores of the accepted samples, and digests their digests. Both are derived from verdicts.
@@ -317,6 +319,8 @@ func (s *State) KeptRejections(campaign string) (kept, limit Kept) {
 	return c.review.keptTotal(), Kept{allowance(MaxKeptSamples), allowance(MaxKeptBytes)}
 }
 
+func (r *reviewState) isEmpty() bool { return len(r.verdicts)+len(r.withdrawals)+len(r.kept) == 0 }
+
 func (r *reviewState) keptTotal() (total Kept) {
 	for i := range r.kept {
 		total = total.Add(&r.kept[i])
@@ -340,22 +344,24 @@ func (s *State) keepPack(c *campaign, pack loop.Object) bool {
 type reviewRecord struct {
 	Verdicts []Review       `cbor:"1,keyasint,omitempty"`
 	Kept     []objectRecord `cbor:"2,keyasint,omitempty"`
+
+	Withdrawals []Withdrawal `cbor:"3,keyasint,omitempty"`
 }
 
 // review writes a campaign's review data to a snapshot, if it has any.
 func (e *emitter) review(r *reviewState) {
-	stored := &reviewRecord{Verdicts: r.verdicts}
+	stored := &reviewRecord{Verdicts: r.verdicts, Withdrawals: r.withdrawals}
 	for _, pack := range r.kept {
 		stored.Kept = append(stored.Kept, objectRecord(pack))
 	}
-	if len(stored.Verdicts)+len(stored.Kept) > 0 {
+	if !r.isEmpty() {
 		e.put(&record{Review: stored})
 	}
 }
 
 // addReviewing restores the review data of the last campaign read from a snapshot.
 func (b *builder) addReviewing(r *reviewRecord) error {
-	if b.campaign == nil || len(b.campaign.review.verdicts)+len(b.campaign.review.kept) > 0 {
+	if b.campaign == nil || !b.campaign.review.isEmpty() {
 		return errOrder
 	}
 
@@ -371,6 +377,7 @@ func (b *builder) addReviewing(r *reviewRecord) error {
 		}
 	}
 	b.campaign.review.verdicts = r.Verdicts
+	b.campaign.review.withdrawals = r.Withdrawals
 	b.campaign.review.deriveCalibration()
 	return nil
 }

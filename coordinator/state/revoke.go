@@ -25,6 +25,10 @@ func (s *State) revoke(c *Revoke) Event {
 		return *r
 	}
 
+	if len(c.Digests) > 0 && len(c.Digests) != len(c.Samples) {
+		return *refused(Invalid, "digests", "%d digests for %d samples", len(c.Digests), len(c.Samples))
+	}
+
 	revocable, rows, r := s.checkRevoke(c)
 	if r != nil {
 		return *r
@@ -45,13 +49,9 @@ func (s *State) revoke(c *Revoke) Event {
 		comp := s.mutableComponent(sample.Campaign, sample.Name.Round, sample.Name.Domain, sample.Name.Component)
 		comp.reopen(sample.Name.Index, sample.Name.Attempt)
 
-		// A campaign that a user closed is not reopened (C13). In a campaign at its cost limit the index is never
-		// leased, and is abandoned later.
-		campaign := s.campaigns[sample.Campaign]
-		if campaign.steered.To == Closed {
-			comp.abandon(sample.Name.Index, "revoked after the campaign was closed")
-		} else if sample.Name.Round < campaign.firstKeptRound(len(campaign.rounds)) { // no version would have it (C50)
-			comp.abandon(sample.Name.Index, "revoked after keep_rounds had left its round out")
+		// In a campaign at its cost limit the index is never leased, and is abandoned later.
+		if obstacle := s.ObstacleToReplacing(sample.Campaign, sample.Name.Round); obstacle != "" {
+			comp.abandon(sample.Name.Index, "revoked after "+obstacle)
 		}
 
 		origin := sampleOrigin{campaign: sample.Campaign, provenance: sample.Provenance}
@@ -61,6 +61,8 @@ func (s *State) revoke(c *Revoke) Event {
 		}
 		event.Reopened = append(event.Reopened, sample)
 	}
+
+	s.recordWithdrawals(c, revocable)
 
 	// Void the samples' rows, with one change per part.
 	references := lists.SortedKeys(rows)
@@ -91,6 +93,25 @@ func (s *State) revoke(c *Revoke) Event {
 
 	event.Advisories = slices.SortedFunc(maps.Keys(affected), compareDatasets)
 	return event
+}
+
+// The obstacles to replacing a withdrawn sample. They are stored as part of the reason for abandoning its index.
+const (
+	ObstacleClosed     = "the campaign was closed"
+	ObstacleKeptRounds = "keep_rounds had left its round out"
+)
+
+// ObstacleToReplacing returns why a sample of a round is not replaced if it is withdrawn now, or "". A campaign that a
+// user closed is not reopened (C13), and no version would have a sample of a round that is no longer kept (C50).
+func (s *State) ObstacleToReplacing(name string, round int) string {
+	switch c := s.campaigns[name]; {
+	case c == nil:
+	case c.steered.To == Closed:
+		return ObstacleClosed
+	case round < c.firstKeptRound(len(c.rounds)):
+		return ObstacleKeptRounds
+	}
+	return ""
 }
 
 // checkRevoke returns the samples to revoke, and the set of their row numbers in each part, by the part's reference.

@@ -77,6 +77,8 @@ const (
 	PostingEpochs = 13
 	// GuardingLabels adds ExampleAnswer.Seen.
 	GuardingLabels = 13
+	// RecordingWithdrawals adds Revoke.Digests, and the withdrawals of campaigns in snapshots.
+	RecordingWithdrawals = 13
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -134,6 +136,8 @@ func (c *Command) RequiredVersion() int {
 		return PostingEpochs
 	case c.RecordLabels != nil && slices.ContainsFunc(c.RecordLabels.Answers, hasSeen):
 		return GuardingLabels
+	case c.Revoke != nil && len(c.Revoke.Digests) > 0, c.Delete != nil && len(c.Delete.Withdraw.Digests) > 0:
+		return RecordingWithdrawals
 	}
 	return MinimumVersion
 }

@@ -21,8 +21,17 @@ func IsMuted(a *api.Alert) bool {
 	return a.Status == api.AlertAcknowledged || a.Status == api.AlertSilenced
 }
 
-// AlertChange says who has last acknowledged, silenced or reopened an alert, and why. It returns "" if nobody has.
+// AlertChange says who has last acknowledged, silenced or reopened an alert, and why, and when it has ended. It returns
+// "" if nothing has happened to it.
 func AlertChange(a *api.Alert) string {
+	change := userChange(a)
+	if a.Until == "" {
+		return change
+	}
+	return "Ended at " + humanize.UTC(a.Until) + "." + humanize.Optional(" %s", change)
+}
+
+func userChange(a *api.Alert) string {
 	verbs := map[string]string{
 		api.AlertAcknowledged: "Acknowledged",
 		api.AlertSilenced:     "Silenced",

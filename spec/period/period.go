@@ -2,23 +2,36 @@
 package period
 
 import (
+	"strconv"
+	"strings"
 	"time"
 
 	"hone/internal/invalid"
 	"hone/loop"
 )
 
-// Parse reads a duration such as 30d or 12h, from a second to ten years. An empty text gives 0. field names the value
+// Parse reads a duration such as 12h, 30d or 2w, from a second to ten years. An empty text gives 0. field names the value
 // in an error.
 func Parse(field, text string) (time.Duration, error) {
+	text = strings.TrimSpace(text)
 	if text == "" {
 		return 0, nil
 	}
 
-	span, err := loop.ParseSpan(text)
+	span, err := loop.ParseSpan(weeksAsDays(text))
 	if err != nil || span < time.Second || span > loop.MaxWithin {
 		return 0, invalid.Errorf(field, "%.80q is not a period from a second to ten years", text).
-			WithRemedy("write a number with its unit, such as 30d or 12h")
+			WithRemedy("write a number with its unit, such as 12h, 30d or 2w")
 	}
 	return span, nil
+}
+
+// weeksAsDays rewrites 2w as 14d, and returns any other text as it is.
+func weeksAsDays(text string) string {
+	number, inWeeks := strings.CutSuffix(text, "w")
+	weeks, err := strconv.ParseUint(number, 10, 16)
+	if !inWeeks || err != nil {
+		return text
+	}
+	return strconv.FormatUint(7*weeks, 10) + "d"
 }

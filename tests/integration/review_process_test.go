@@ -81,7 +81,7 @@ make: [{where: {light: low}, count: 100}, {where: {light: day}, count: 100}], ga
 	digest := s.query("SELECT digest FROM reviews WHERE sample = '%s'", chosen)
 	s.expect("review d "+chosen+" --verdict wrong_label --author bob --reason mirrored --overrule", 0, "1 withdrawn", "d@1")
 	s.expect("review d "+chosen+" --verdict accept --author ann --overrule", 4)
-	s.expect("sample why "+digest, 0, "wrong_label by bob: mirrored", "withdrawn")
+	s.expect("sample why "+digest, 0, "wrong label by bob: mirrored", "withdrawn")
 	s.holds("count(*) = 0 FROM shapes.samples WHERE digest = '%s'", digest)
 	s.expect("sample withdraw "+s.query(`SELECT digest FROM shapes.samples WHERE campaign = 'd' AND component = 0 AND "index" = 91`), 0)
 	s.expect("review d r1-t0-i91-a0 --verdict accept", 4)

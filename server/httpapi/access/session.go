@@ -250,8 +250,8 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 		stored, _ := g.token(found.tokenID) // a token outlasts its codes
 		caller, authFailure = principalOf(&stored, found.readOnly)
 	} else {
-		return nil, r.refuseUnlessLogOnly(invalidToken, "",
-			api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
+		return nil, r.refuseUnlessLogOnly(invalidToken, "", api.NewProblem(http.StatusUnauthorized,
+			"this is neither a token nor a current sign-in code; paste the whole token, or run hone open again"))
 	}
 
 	// A session needs a stored token that is still usable. So reject one that is derived from the CA's key, and a

@@ -24,6 +24,9 @@ type Facts struct {
 	Budgets   []budget.Status
 	Campaigns []Campaign
 	Held      []Held
+	Lost      []leader.LostWorker
+	// SilentNodes has, for each node that does not respond to the leader, when it last did.
+	SilentNodes map[string]time.Time
 	// Labels are the items of the label requests that wait, Alerts those of the open alerts, and PublicData those of the
 	// spaces whose real data are public by default.
 	Labels, Alerts, PublicData []api.Attention
@@ -101,6 +104,7 @@ func List(f *Facts) []api.Attention {
 		}
 	}
 
+	items = append(items, f.losses()...)
 	for _, h := range f.Held {
 		items = append(items, api.Attention{
 			Kind:    api.AttentionWorker,
@@ -123,6 +127,34 @@ func List(f *Facts) []api.Attention {
 
 	// A worker may be held for several generators.
 	return slices.CompactFunc(items, func(a, b api.Attention) bool { return a.ID == b.ID })
+}
+
+// losses returns an item for each silent node, and one for all lost workers: a rack that fails is one matter.
+func (f *Facts) losses() (items []api.Attention) {
+	for node, since := range f.SilentNodes {
+		items = append(items, api.Attention{
+			Kind:    api.AttentionStalled,
+			ID:      itemID(api.AttentionStalled, "", node, "silent"),
+			Node:    node,
+			Since:   route.ToSecond(since),
+			Command: "hone cluster status",
+			Summary: "Node " + node + " does not respond, so the cluster tolerates fewer failures",
+		})
+	}
+	if len(f.Lost) == 0 {
+		return items
+	}
+
+	names := lists.Map(f.Lost, func(w leader.LostWorker) string { return w.Name })
+	slices.Sort(names)
+	return append(items, api.Attention{
+		Kind:    api.AttentionWorker,
+		ID:      itemID(api.AttentionWorker, "", "lost"),
+		Since:   route.ToSecond(f.Lost[0].At),
+		Command: "hone worker list",
+		Summary: humanize.Count(len(names), "worker") + " disconnected while generating, and did not return: " +
+			humanize.List(humanize.Abbreviate(names, 8)),
+	})
 }
 
 // items returns what a campaign needs from a person.

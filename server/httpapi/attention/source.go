@@ -41,9 +41,11 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	now := time.Now()
 	facts := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}
 	verdicts := map[string]int{} // the number of reviewers' verdicts, by campaign
+	facts.SilentNodes = o.server.Node.SilentNodes()
 	facts.Budgets = o.server.Budgets(ctx)
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		facts.Held = heldWorkers(s, l, now)
+		facts.Lost = l.LostWorkers()
 		facts.Labels = awaitedLabels(s, now)
 		facts.Alerts = openAlerts(s, now)
 		facts.PublicData = publicData(s, route.AccessOf(ctx).CanSee)

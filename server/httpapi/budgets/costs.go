@@ -98,6 +98,7 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 			r.Owner = key.Owner
 			r.Campaign = key.Campaign
 			r.Currency = key.Currency
+			r.Deleted = a.space == ""
 			rows = append(rows, r)
 		}
 	}

@@ -154,6 +154,7 @@ func sliceChanges(space *loop.Space, before, next *loop.Round) []api.ShareChange
 		for j := range shift {
 			if c.Domain == sample.Train && shift[j].Of(c) {
 				out[j].Quota += c.Quota
+				out[j].Components = append(out[j].Components, c.Number)
 			}
 		}
 	}

@@ -116,6 +116,8 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			}
 		}
 
+		out.Stopped = describeStop(&campaign)
+		out.SignOffBans = leader.SignOffBans(s, &campaign)
 		out.Proposal = latestProposal(s, in.Name)
 		out.Verdicts = len(s.Reviews(in.Name))
 		models := c.Coordinator.KnownModels(in.Name)
@@ -175,6 +177,29 @@ func describeDeadlines(out *api.Campaign, s *state.State, l *coordinator.Leaders
 	if mayBeLate && campaign.State != state.Done {
 		forecast.Possible = route.ToSecond(l.EarliestDeadline(campaign.Campaign, time.UnixMicro(campaign.Deadline)))
 	}
+}
+
+// describeStop says why a campaign has ended early, or returns nil. Hone stops a campaign by shrinking it.
+func describeStop(c *state.Campaign) *api.Stopped {
+	if c.State != state.Done && c.State != state.DoneShort {
+		return nil
+	}
+
+	resizes := lists.Filter(c.Amendments, func(a state.Amendment) bool { return a.Resizes() })
+	if len(resizes) == 0 || resizes[len(resizes)-1].Author != state.SystemAuthor {
+		return nil
+	}
+
+	stop := &api.Stopped{Reason: resizes[len(resizes)-1].Reason}
+	if c.WantedPerRound > 0 {
+		return stop
+	}
+	if c.Campaign.Samples >= c.Wanted.Samples && c.Campaign.Rounds >= c.Wanted.Rounds { // it has grown again
+		return nil
+	}
+	stop.Rounds = c.Wanted.Rounds
+	stop.Samples = c.Wanted.Samples
+	return stop
 }
 
 // describeUserChanges fills in who last paused, resumed or closed a campaign, and its amendments.

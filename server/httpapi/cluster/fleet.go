@@ -30,7 +30,7 @@ func (c *routes) registerFleet(to huma.API) {
 
 	route.Add(to, c, c.showWorker,
 		route.Get("/v1/workers/{name}", "show-worker",
-			"Get a worker that is connected or held", "Status", api.RoleViewer))
+			"Get a worker that is connected, held or lost", "Status", api.RoleViewer))
 }
 
 // workerKeys are the sort keys of a worker.
@@ -90,7 +90,11 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 		return api.Fleet{}, err
 	}
 
-	out := api.Fleet{Workers: []api.FleetWorker{}}
+	out := api.Fleet{Workers: []api.FleetWorker{}, Absent: c.listAbsent(ctx)}
+	for _, w := range out.Absent {
+		out.Totals.Lost += oneIf(w.Lost != "")
+	}
+
 	now := time.Now()
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		if l == nil { // this node does not lead, so no workers are connected to it
@@ -157,7 +161,7 @@ func oneIf(b bool) int {
 
 func (c *routes) showWorker(ctx context.Context, in *route.Named) (api.FleetWorker, error) {
 	w, connected := c.worker(ctx, in.Name)
-	if !connected && w.Standing == "" { // a disconnected worker has a standing only if a user held or drained it
+	if !connected && w.Standing == "" && w.Lost == "" {
 		return api.FleetWorker{}, loop.NotFound("worker", "no worker %q is connected", in.Name)
 	}
 	return w.FleetWorker, nil

@@ -107,6 +107,7 @@ func (c *routes) showStatus(ctx context.Context, _ *struct{}) (api.Status, error
 		}
 	})
 	out.Workers = c.connectedWorkers(ctx)
+	out.Absent = c.listAbsent(ctx)
 	return out, nil
 }
 

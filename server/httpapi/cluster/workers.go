@@ -3,8 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"strings"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -13,6 +11,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/server/httpapi/route"
@@ -92,8 +91,7 @@ type connected struct {
 	process string
 }
 
-// worker returns a worker and whether it is connected. A disconnected worker has only its name and any status that
-// a user set.
+// worker returns a worker and whether it is connected. A disconnected worker has only its name, and any hold or loss.
 func (c *routes) worker(ctx context.Context, name string) (w connected, isConnected bool) {
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		var k leader.Worker
@@ -104,10 +102,12 @@ func (c *routes) worker(ctx context.Context, name string) (w connected, isConnec
 		}
 
 		w.Worker = api.Worker{Name: name, Generators: []string{}}
-		if steered := s.SteeredWorker(name); steered.To != state.WorkerFree {
-			w.Standing = steered.To.String()
-			w.Why = strings.Trim(steered.Author+": "+steered.Reason, ": ")
-			w.Since = route.ToSecond(time.UnixMicro(steered.At))
+		absent, _ := lists.First(absentWorkers(s, l), func(a api.AbsentWorker) bool { return a.Name == name })
+		w.Lost = absent.Lost
+		if absent.Held != "" {
+			w.Standing = state.WorkerHeld.String()
+			w.Why = absent.Why
+			w.Since = absent.Held
 		}
 	})
 

@@ -33,71 +33,113 @@ func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, er
 		return out, err
 	}
 
-	// The committed samples come first. withReviewed appends the reviewed ones that were rejected or withdrawn.
-	firstUncommitted := len(samples)
-	samples, reviews := c.withReviewed(ctx, samples, digest)
-	if len(samples) == 0 {
+	traced := c.trace(ctx, samples, digest)
+	if len(traced) == 0 {
 		return out, notCommitted("digest", digest)
 	}
 
-	for i := range samples {
-		lineage, err := c.describeLineage(ctx, &samples[i])
+	for i := range traced {
+		lineage, err := c.describeLineage(ctx, traced[i])
 		if err != nil {
 			return out, err
-		}
-		if review := reviews[lineage.Sample]; review != nil {
-			lineage.Review = route.Review(review)
-			lineage.RejectedBy = review.Sample.RejectedBy
-		}
-
-		if i >= firstUncommitted {
-			// The sample is not committed, so the datasets that describeLineage found contain another attempt.
-			lineage.Datasets = nil
-			lineage.Models = nil
-			lineage.NamedAfter = nil
-			if lineage.RejectedBy == "" {
-				// Withdrawn is prose, which the CLI prints after the label "withdrawn".
-				lineage.Withdrawn = "yes; versions that were published with it have an advisory"
-			}
 		}
 		out.Made = append(out.Made, lineage)
 	}
 
-	out.Scores, err = c.scoresOf(ctx, samples[0].Campaign, digest)
+	out.Scores, err = c.scoresOf(ctx, traced[0].Campaign, digest)
 	return out, err
 }
 
-// withReviewed returns the verdicts on the samples with a digest, by sample name, and appends to samples those of
-// them that are not committed: the rejected and the withdrawn.
-func (c *routes) withReviewed(
-	ctx context.Context, samples []loop.KeptSample, digest loop.Digest,
-) ([]loop.KeptSample, map[string]*state.Review) {
-	reviews := map[string]*state.Review{}
-	firstUncommitted := len(samples)
-	c.View(ctx, func(s *state.State) {
-		for campaign, all := range s.AllReviews() {
-			for i := range all {
-				reviewed := &all[i].Sample
-				if reviewed.Digest != digest {
-					continue
-				}
+// tracedSample is a sample with what users have done to it.
+type tracedSample struct {
+	loop.KeptSample
+	committed  bool
+	review     *state.Review
+	withdrawal *state.Withdrawal
+	// since is when the previous attempt of its index was withdrawn, if that is recorded.
+	since int64
+}
 
-				reviews[sampleName(campaign, reviewed.Name)] = &all[i]
-				isReviewed := func(k loop.KeptSample) bool { return k.Campaign == campaign && k.Name == reviewed.Name }
-				if !slices.ContainsFunc(samples, isReviewed) {
-					samples = append(samples, loop.KeptSample{
-						Digest:    digest,
-						Campaign:  campaign,
-						Name:      reviewed.Name,
-						Generator: reviewed.Provenance.Generator,
-						Gates:     reviewed.Provenance.Gates,
-					})
+// trace returns the samples with a digest: first the committed ones, and then those that are known only from a verdict
+// or a withdrawal.
+func (c *routes) trace(ctx context.Context, committed []loop.KeptSample, digest loop.Digest) []*tracedSample {
+	all := lists.Map(committed, func(k loop.KeptSample) *tracedSample {
+		return &tracedSample{KeptSample: k, committed: true}
+	})
+	findOrAdd := func(campaign string, name loop.Name) *tracedSample {
+		found, ok := lists.First(all, func(t *tracedSample) bool { return t.Campaign == campaign && t.Name == name })
+		if !ok {
+			found = &tracedSample{KeptSample: loop.KeptSample{Digest: digest, Campaign: campaign, Name: name}}
+			all = append(all, found)
+		}
+		return found
+	}
+
+	c.View(ctx, func(s *state.State) {
+		for campaign, reviews := range s.AllReviews() {
+			for i := range reviews {
+				if reviews[i].Sample.Digest == digest {
+					findOrAdd(campaign, reviews[i].Sample.Name).review = &reviews[i]
+				}
+			}
+
+			withdrawals := s.Withdrawals(campaign)
+			for i := range withdrawals {
+				if withdrawals[i].Digest == digest {
+					findOrAdd(campaign, withdrawals[i].Name).setWithdrawal(&withdrawals[i], withdrawals)
 				}
 			}
 		}
 	})
-	lists.SortBy(samples[firstUncommitted:], func(s loop.KeptSample) string { return s.Campaign })
-	return samples, reviews
+	lists.SortBy(all[len(committed):], func(t *tracedSample) string { return sampleName(t.Campaign, t.Name) })
+	return all
+}
+
+// setWithdrawal records the sample's withdrawal, which is one of all in its campaign.
+func (t *tracedSample) setWithdrawal(own *state.Withdrawal, all []state.Withdrawal) {
+	t.withdrawal = own
+	t.Generator = own.Provenance.Generator
+	t.Gates = own.Provenance.Gates
+	for i := range all {
+		other := all[i].Name
+		isEarlier := other.Attempt < t.Name.Attempt
+		other.Attempt = t.Name.Attempt
+		if isEarlier && other == t.Name {
+			t.since = max(t.since, all[i].At)
+		}
+	}
+}
+
+// isIn reports whether a version that was published at some time has the sample.
+//
+// Selections and advisories list indices, not attempts. Suppose that loop@1 was published with attempt 0 of index 7,
+// which was then withdrawn. loop@1 selects index 7, and its advisory lists it too. So it has attempt 0, and not the
+// committed attempt 1. If that is withdrawn too, only the time of publication tells the two apart.
+func (t *tracedSample) isIn(selection, advisory []state.Selected, publishedAt int64) bool {
+	switch {
+	case !contains(selection, t.Name):
+		return false
+	case t.Imported: // it is never replaced
+		return true
+	case t.committed:
+		return !contains(advisory, t.Name)
+	}
+	wasCommitted := t.withdrawal != nil && t.since <= publishedAt && publishedAt <= t.withdrawal.At
+	return wasCommitted && contains(advisory, t.Name)
+}
+
+// describeUserChanges adds the sample's verdict and withdrawal to its lineage.
+func (t *tracedSample) describeUserChanges(out *api.Made) {
+	if t.review != nil {
+		out.Review = route.Review(t.review)
+		out.RejectedBy = t.review.Sample.RejectedBy
+	}
+	if t.withdrawal != nil {
+		out.Withdrawal = route.Withdrawal(t.withdrawal)
+	}
+	if !t.committed && out.RejectedBy == "" {
+		out.Withdrawn = cmp.Or(out.Withdrawal.String(), "yes") + "; versions that were published with it have an advisory"
+	}
 }
 
 // scoresOf lists the latest scores of a sample of a campaign or imported dataset.
@@ -146,16 +188,17 @@ func notCommitted(field string, digest loop.Digest) error {
 // scenario and the decision that asked for it.
 //
 // An imported sample has its dataset's name and version in place of a campaign and a round.
-func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (out api.Made, err error) {
+func (c *routes) describeLineage(ctx context.Context, sample *tracedSample) (out api.Made, err error) {
 	out = api.Made{Campaign: sample.Campaign, Round: sample.Name.Round, Sample: sampleName(sample.Campaign, sample.Name)}
-	answered, err := c.answeredCopies(ctx, sample)
+	sample.describeUserChanges(&out)
+	answered, err := c.answeredCopies(ctx, &sample.KeptSample)
 	if err != nil {
 		return out, err
 	}
 	c.View(ctx, func(s *state.State) {
 		out.Datasets = versionsContaining(s, sample)
 		for i := range answered {
-			for _, version := range versionsContaining(s, &answered[i]) {
+			for _, version := range versionsContaining(s, &tracedSample{KeptSample: answered[i], committed: true}) {
 				out.Datasets = lists.AppendUnique(out.Datasets, version)
 			}
 		}
@@ -303,25 +346,18 @@ func explainComponent(out *api.Made, space *loop.Space, round *loop.Round, name 
 }
 
 // versionsContaining returns the dataset versions that contain a sample, sorted by name.
-func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
+func versionsContaining(s *state.State, k *tracedSample) (all []string) {
 	for _, name := range s.Datasets() {
 		for _, v := range s.DatasetVersions(name) {
-			// Selections and advisories list indices, not attempts. Suppose that loop@1 was published with attempt 0
-			// of index 7, which was then withdrawn, and k is attempt 1. loop@1 selects index 7, but its advisory lists
-			// it too, so it does not hold k. An imported sample is never replaced, and counts either way.
-			holds := func(selection, advisory []state.Selected) bool {
-				return contains(selection, k.Name) && (k.Imported || !contains(advisory, k.Name))
-			}
-
 			// A selection does not say whose samples it lists, so the origin must match too: the version comes from the
 			// sample's campaign, or is an import into the sample's dataset, whose name is then in k.Campaign.
 			sameOrigin := v.Campaign == k.Campaign || (v.Import != nil && v.Name == k.Campaign)
-			has := sameOrigin && holds(v.Selection, v.Advisory)
+			has := sameOrigin && k.isIn(v.Selection, v.Advisory, v.At)
 
 			// A mixed version may have the sample through a source. One without a campaign is matched by dataset name.
 			for _, source := range v.Sources {
 				origin := cmp.Or(source.Campaign, source.Dataset)
-				if origin == k.Campaign && holds(source.Selection, source.Advisory) {
+				if origin == k.Campaign && k.isIn(source.Selection, source.Advisory, v.At) {
 					has = true
 				}
 			}

@@ -81,6 +81,7 @@ func (c *routes) revoke(
 		if revoked, ok := event.(state.Revoked); ok {
 			// A generated sample is reopened, so that its campaign replaces it. An imported one cannot be replaced.
 			out.Samples = len(revoked.Reopened) + len(revoked.Imported)
+			out.NotReplaced = c.WhyNotReplaced(ctx, revoked.Reopened...)
 			for _, x := range revoked.Reopened {
 				out.Names = append(out.Names, sampleName(x.Campaign, x.Name))
 			}
@@ -136,6 +137,9 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 			continue
 		}
 		command.Samples = append(command.Samples, state.NewRevokedSample(&k))
+		if c.Node.EncodingVersion() >= state.RecordingWithdrawals { // C25
+			command.Digests = append(command.Digests, k.Digest)
+		}
 	}
 
 	return nil

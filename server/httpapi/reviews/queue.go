@@ -67,6 +67,8 @@ type entry struct {
 	// row is nil if the sample was withdrawn.
 	row    *loop.ReviewRow
 	review *state.Review
+	// withdrawal is nil unless a user has withdrawn the sample.
+	withdrawal *state.Withdrawal
 	// queues lists the queues that it is in now, and reasons explains why.
 	queues, reasons []string
 	// unbiased lists the gates that it may calibrate, because its selection did not depend on their scores.
@@ -96,6 +98,7 @@ func (c *routes) buildReviewSet(ctx context.Context, name string, onlyNames []lo
 	var gates []string
 	var gating *loop.Gating
 	var reviews []state.Review
+	var withdrawals []state.Withdrawal
 	tilted := map[loop.Name]bool{}
 
 	// Collect the places to look up in the view. A place is a sample's name without its attempt. First come the samples
@@ -106,6 +109,7 @@ func (c *routes) buildReviewSet(ctx context.Context, name string, onlyNames []lo
 			q.space = space.Space
 			q.slices = leader.NewSlices(s, &campaign)
 			reviews = s.Reviews(name)
+			withdrawals = s.Withdrawals(name)
 			gates = campaign.Campaign.Gates
 			gating = s.Gating(name)
 			query.Space = campaign.Campaign.Space
@@ -138,6 +142,8 @@ func (c *routes) buildReviewSet(ctx context.Context, name string, onlyNames []lo
 			query.Places = append(query.Places, sample)
 		}
 	}
+
+	q.addWithdrawals(withdrawals, onlyNames)
 
 	// Also ask for the samples that each gate has flagged by one of its two scores.
 	for _, gate := range gates {
@@ -175,6 +181,15 @@ func (c *routes) buildReviewSet(ctx context.Context, name string, onlyNames []lo
 		}
 	}
 	return q, nil
+}
+
+// addWithdrawals adds the withdrawals of the samples that have a verdict or are requested.
+func (q *reviewSet) addWithdrawals(withdrawals []state.Withdrawal, requested []loop.Name) {
+	for i := range withdrawals {
+		if name := withdrawals[i].Name; q.entries[name] != nil || slices.Contains(requested, name) {
+			q.entry(name).withdrawal = &withdrawals[i]
+		}
+	}
 }
 
 // addRows puts each row into the queue for the first reason that applies. flags are those of the query that returned
@@ -362,6 +377,14 @@ func (q *reviewSet) item(ctx context.Context, e *entry) (api.ReviewItem, error) 
 		out.Digest = e.review.Sample.Digest
 		out.RejectedBy = e.review.Sample.RejectedBy
 		out.Review = route.Review(e.review)
+	}
+
+	if e.withdrawal != nil {
+		out.Digest = e.withdrawal.Digest
+		out.Withdrawal = route.Withdrawal(e.withdrawal)
+	}
+	if e.row != nil && e.row.RejectedBy == "" {
+		out.NotReplaced = q.routes.WhyNotReplaced(ctx, state.RevokedSample{Campaign: q.campaign, Name: e.name})
 	}
 
 	if e.row != nil {

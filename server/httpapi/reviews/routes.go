@@ -310,6 +310,8 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 			Duplicates: len(names) - recorded.Recorded,
 			Withdrawn:  len(recorded.Revoked.Reopened),
 			Versions:   lists.Map(recorded.Revoked.Advisories, state.DatasetName.String),
+
+			NotReplaced: c.WhyNotReplaced(ctx, recorded.Revoked.Reopened...),
 		}, nil
 	}
 }
@@ -349,7 +351,7 @@ func (c *routes) buildCommand(ctx context.Context, in *recordRequest, names []lo
 			if err != nil {
 				return nil, err
 			}
-		case e != nil: // it is withdrawn and has a verdict, which the state machine compares
+		case e != nil && e.review != nil: // it is withdrawn and has a verdict, which the state machine compares
 		default:
 			if err := c.refuseMissing(ctx, invalid.Index("samples", i), in.Name, name); err != nil {
 				return nil, err

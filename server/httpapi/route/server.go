@@ -171,3 +171,13 @@ func (c *Server) Scenarios(ctx context.Context, campaign string, spaceVersion in
 	view := func(read func(*state.State)) { c.View(ctx, read) }
 	return &coordinator.Scenarios{View: view, Campaign: campaign, SpaceVersion: spaceVersion}
 }
+
+// WhyNotReplaced says why nothing replaces one of these samples if it is withdrawn now, or returns "".
+func (s *Server) WhyNotReplaced(ctx context.Context, samples ...state.RevokedSample) (why string) {
+	s.Coordinator.ViewAs(ctx, func(view *state.State, l *coordinator.Leadership) {
+		for i := 0; i < len(samples) && why == ""; i++ {
+			why = l.WhyNotReplaced(view, samples[i].Campaign, samples[i].Name.Round)
+		}
+	})
+	return why
+}

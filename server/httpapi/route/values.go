@@ -85,3 +85,8 @@ func Review(r *state.Review) *api.Review {
 		Calibrates: r.Sample.Calibration != nil,
 	}
 }
+
+// Withdrawal converts a withdrawal to its API form.
+func Withdrawal(w *state.Withdrawal) *api.Withdrawal {
+	return &api.Withdrawal{Author: w.Author, Reason: w.Reason, At: RFC3339(w.At)}
+}
