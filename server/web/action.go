@@ -3,6 +3,7 @@ package web
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,6 +52,10 @@ func (h *Handler) serveAction(w http.ResponseWriter, httpRequest *http.Request, 
 		outcome, err = a.handle(r)
 	}
 
+	if err != nil {
+		err = withoutFieldPaths(h.problem(r, err))
+	}
+
 	w.Header()["Set-Cookie"] = outcome.cookies
 	outcome.Next = relativeRoot(httpRequest) + strings.TrimPrefix(outcome.Next, "/")
 
@@ -68,6 +73,20 @@ func (h *Handler) serveAction(w http.ResponseWriter, httpRequest *http.Request, 
 		w.Header().Set("Location", outcome.Next)
 		w.WriteHeader(http.StatusSeeOther)
 	}
+}
+
+// withoutFieldPaths removes locations such as pins[0].slice.light from a problem. They are paths in the request that
+// the UI has built, and name nothing in the visitor's form.
+func withoutFieldPaths(problem *api.Problem) *api.Problem {
+	out := *problem
+	out.Errors = slices.Clone(problem.Errors)
+	for i, mistake := range out.Errors {
+		if strings.ContainsAny(mistake.Location, "[.") {
+			out.Detail = strings.TrimPrefix(out.Detail, mistake.Location+": ")
+			out.Errors[i].Location = ""
+		}
+	}
+	return &out
 }
 
 func writeJSON(w http.ResponseWriter, status int, r result) {

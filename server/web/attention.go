@@ -48,10 +48,7 @@ func loadAttention(r *request) (page, error) {
 		return page{}, err
 	}
 	v.Pager = r.pager(pageSize, v.Total)
-
-	lasting, err := r.API.Alerts(r.Context(), api.AlertOptions{})
-	v.Muted = lists.Filter(lasting.Alerts, func(a api.Alert) bool { return a.Status != api.AlertOpen })
-	return page{Title: "Needs attention", JSON: "/v1/attention", Command: command("status"), Data: v}, err
+	return page{Title: "Needs attention", JSON: "/v1/attention", Command: command("status"), Data: v}, nil
 }
 
 // attentionBesides returns the first items for the overview, without those that some loops list as their steps.
@@ -73,7 +70,13 @@ func (r *request) attentionBesides(loops []api.LoopSummary) (attentionView, erro
 // attention returns a page of the items that need a user's attention.
 func (r *request) attention(offset, limit int) (attentionView, error) {
 	list, err := r.API.AttentionPage(r.Context(), offset, limit)
+	if err != nil {
+		return attentionView{}, err
+	}
+
+	lasting, err := r.API.Alerts(r.Context(), api.AlertOptions{})
 	v := attentionView{Total: list.Total}
+	v.Muted = lists.Filter(lasting.Alerts, func(a api.Alert) bool { return a.Status != api.AlertOpen })
 	for _, item := range list.Items {
 		row := attentionRow{
 			Attention:      item,
@@ -93,6 +96,10 @@ func (r *request) attention(offset, limit int) (attentionView, error) {
 			row.Label = "Label"
 		case item.Worker != "":
 			row.URL = workerURL(item.Worker)
+		case item.Kind == api.AttentionWorker:
+			row.URL = "/fleet#absent"
+		case item.Node != "":
+			row.URL = "/cluster"
 		case item.Campaign == "":
 			row.URL = "/"
 		case item.Kind == api.AttentionProposal:

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/api/waitreason"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	spaces "hone/loop/space"
@@ -154,11 +155,7 @@ func (f *campaignFrame) StatusNotice() statusNotice {
 	case pausedByHone:
 		return statusNotice{Icon: "alert", Tone: "bad", Text: sentence("Hone paused it: " + steered.Reason)}
 	case f.State == api.CampaignPaused && steered != nil:
-		return statusNotice{
-			Icon: "pause",
-			Tone: "warn",
-			Text: sentence(strings.TrimSuffix("Paused by "+cmp.Or(steered.Author, "a user")+": "+steered.Reason, ": ")),
-		}
+		return statusNotice{Icon: "pause", Tone: "warn", Text: describeSteering("Paused", steered)}
 	case stallCause != "":
 		return statusNotice{
 			Icon: "alert",
@@ -177,6 +174,8 @@ func (f *campaignFrame) StatusNotice() statusNotice {
 		}
 	case f.Waiting != "":
 		return statusNotice{Icon: "clock", Text: sentence("Waiting for " + f.Waiting)}
+	case f.Stopped != nil:
+		return statusNotice{Icon: "check", Text: f.describeStop()}
 	case f.State == api.CampaignDone:
 		return statusNotice{Icon: "check", Text: "Done: every requested sample is committed."}
 	case f.State == api.CampaignDoneShort:
@@ -186,8 +185,8 @@ func (f *campaignFrame) StatusNotice() statusNotice {
 			Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " +
 				sentence(strings.Join(lists.Head(f.Reasons, 2), "; ")),
 		}
-	case f.State == api.CampaignClosed: // closing gives up the samples that were still owed
-		return statusNotice{Icon: "info", Text: "Closed, with " + plural(float64(f.GivenUp), "sample") + " given up."}
+	case f.State == api.CampaignClosed:
+		return statusNotice{Icon: "info", Text: f.describeClosing()}
 	case f.Completion != nil && f.Completion.Limit != "":
 		return statusNotice{
 			Icon: "gpu",
@@ -198,6 +197,37 @@ func (f *campaignFrame) StatusNotice() statusNotice {
 	}
 
 	return statusNotice{Icon: "gpu", Text: "Generating."}
+}
+
+// describeSteering says who has paused or closed a campaign, and why. verb is "Paused" or "Closed".
+func describeSteering(verb string, s *api.Steered) string {
+	return sentence(verb + " by " + cmp.Or(s.Author, "a user") + humanize.Optional(": %s", s.Reason))
+}
+
+// describeClosing says who has closed the campaign and why, and what it still owed.
+func (f *campaignFrame) describeClosing() string {
+	text := describeSteering("Closed", cmp.Or(f.Steered, new(api.Steered)))
+	givenUp := f.GivenUp
+	if f.Evaluation != nil {
+		givenUp += f.Evaluation.GivenUp
+	}
+	if givenUp == 0 {
+		return text
+	}
+	return text + " That gave up " + plural(float64(givenUp), "sample") + "."
+}
+
+// describeStop says why the campaign has ended early.
+func (f *campaignFrame) describeStop() string {
+	text := fmt.Sprintf("Stopped after round %d", f.Round)
+	if f.Stopped.Rounds > 0 {
+		text += fmt.Sprintf(" of the %d requested", f.Stopped.Rounds)
+	}
+	text = sentence(text + ": " + f.Stopped.Reason)
+	if f.Abandoned > 0 {
+		text += " It abandoned " + plural(float64(f.Abandoned), "sample") + "."
+	}
+	return text
 }
 
 func pauseCampaign(r *request) (result, error) {

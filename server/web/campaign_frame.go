@@ -265,7 +265,7 @@ type filters struct {
 // filters returns a form of choices. Changing one returns to the first page of a list.
 func (r *request) filters(id string, choices ...choice) filters {
 	f := filters{ID: id + "-filters", Choices: choices, Kept: r.URL.Query()}
-	for _, name := range []string{"after", "wait", "withdrawn"} {
+	for _, name := range []string{"after", "wait", "withdrawn", "replaced"} {
 		f.Kept.Del(name)
 	}
 	for _, c := range choices {

@@ -37,10 +37,10 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		level := fmt.Sprintf("level-%d", i)
 		slice, name := map[string]string{"part": level}, "part="+level
 		levels = append(levels, fmt.Sprintf("%s: %g", level, 1/float64(n)))
-		decision.Components = append(decision.Components, api.Component{Domain: "train", Name: name, Slice: slice, Share: 0.1, Reason: &space.Reason{Sentence: strings.Repeat("why ", 60)}})
+		decision.Components = append(decision.Components, api.Component{Domain: "train", Number: i, Name: name, Slice: slice, Share: 0.1, Reason: &space.Reason{Sentence: strings.Repeat("why ", 60)}})
 		decision.Tilt.Levels = append(decision.Tilt.Levels, api.TiltedLevel{Factor: "part", Level: level, From: 0.1, To: 0.2, Rank: 0.71})
 		decision.Tilt.Within = append(decision.Tilt.Within, api.TiltedLevel{Factor: "light", Level: "low", Stratum: name, From: 0.1, To: 0.2})
-		preview.Slices = append(preview.Slices, api.ShareChange{Name: name, Slice: slice, To: 0.1})
+		preview.Slices = append(preview.Slices, api.ShareChange{Name: name, Slice: slice, To: 0.1, Components: []int{i}})
 		curve = append(curve, api.AccuracyPoint{ModelVersion: fmt.Sprint(i), Round: i + 1, Samples: int64(1000 * i), Rows: 100, Accuracy: float64(i+1) / float64(n+1), Upper: 1})
 		proposals.Proposals = append(proposals.Proposals, api.Proposal{Round: 1, State: api.ProposalRejected, Ruling: &api.Ruling{}})
 

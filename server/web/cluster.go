@@ -80,6 +80,7 @@ func loadCluster(r *request) (page, error) {
 }
 
 func transferLeadership(r *request) (result, error) {
-	cluster, err := r.API.Transfer(r.Context(), r.query("to"))
-	return result{Message: "Node " + cluster.Leader + " is now the leader.", Next: "/cluster"}, err
+	// The response comes from the former leader, which may not have heard from its successor yet.
+	_, err := r.API.Transfer(r.Context(), r.query("to"))
+	return result{Message: "Node " + r.query("to") + " is now the leader.", Next: "/cluster"}, err
 }

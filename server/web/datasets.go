@@ -49,7 +49,7 @@ func loadDatasets(r *request) (page, error) {
 		}
 
 		// Only the page of one dataset offers to retire its versions.
-		if name != "" && !d.Retired && r.can(api.RoleTuner) {
+		if name != "" && !d.Retired && r.can(api.RoleTuner) && r.owns("dataset", name, "" /* declared */) {
 			row.Retire = &form{
 				ID:      "retire-" + version,
 				Label:   "Retire",

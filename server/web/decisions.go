@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -129,15 +128,13 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	view.Remarks = remarks(preview.Decision, f.control() != "")
 
 	canDecide := f.CanTune && f.Proposed() && preview.Void == "" // Void says why a proposal can no longer be opened
-	parts := f.parts(preview.Decision)
 	for _, change := range lists.Head(preview.Slices, maxParts) {
 		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice)}
-		// The reason is that of the slice's part of the proposed mixture.
-		part, ok := lists.First(parts, func(part mixturePart) bool {
-			return part.Name == change.Name || (len(part.Slice) > 0 && maps.Equal(part.Slice, change.Slice))
+		component := lists.Find(preview.Decision.Components, func(c *api.Component) bool {
+			return c.Domain == sample.Train.String() && slices.Contains(change.Components, c.Number)
 		})
-		if ok {
-			row.Why = part.Why
+		if component != nil {
+			row.Why = f.explain(component, preview.Decision)
 		} else if change.To <= 0 {
 			row.Why = "No longer boosted."
 		}

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"net/url"
 
 	"hone/api"
@@ -24,6 +25,9 @@ type fleetView struct {
 	Subsets []link
 	Workers []workerRow
 	Pager   pager
+	// Absent is the beginning of the list of workers that are not connected, and AllAbsent its length.
+	Absent    []absentRow
+	AllAbsent int
 	// Machines is the beginning of the list of gate machines, and Pool has the totals.
 	Machines []machineRow
 	Pool     api.GatePool
@@ -49,6 +53,11 @@ type gpuTile struct {
 	Problem                  string
 	// HeatTone is the tone of its temperature.
 	HeatTone string
+}
+
+type absentRow struct {
+	api.AbsentWorker
+	URL string
 }
 
 type machineRow struct {
@@ -84,6 +93,11 @@ func loadFleet(r *request) (page, error) {
 		v.Workers = append(v.Workers, row)
 	}
 
+	v.AllAbsent = len(fleet.Absent)
+	for _, w := range lists.Head(fleet.Absent, pageSize) {
+		v.Absent = append(v.Absent, absentRow{w, workerURL(w.Name)})
+	}
+
 	for _, m := range worstMachines(gates.Pool.Machines) {
 		row := machineRow{GateMachine: m, Status: standingBadge(m.Standing)}
 		if m.Standing == "held" || m.Standing == "draining" {
@@ -107,23 +121,22 @@ func worstMachines(all []api.GateMachine) []api.GateMachine {
 func loadWorker(r *request) (page, error) {
 	name := r.PathValue("name")
 	w, err := r.API.Worker(r.Context(), name)
+	if err != nil && !errors.Is(err, loop.ErrNotFound) { // the leader knows nothing of a worker that has stopped
+		return page{}, err
+	}
+	w.Name = name
 	row := newWorkerRow(w)
 
 	// A name that is not that of a connected worker may be that of a gate machine, which can be held too.
 	if w.Connected == "" {
-		gates, _ := r.API.GateList(r.Context()) // on an error, keep the worker's page or error
+		row.Status = badge{Text: "not connected"}
+		gates, _ := r.API.GateList(r.Context()) // on an error, keep the worker's page
 		m, ok := lists.First(gates.Pool.Machines, func(m api.GateMachine) bool { return m.Name == name })
 		if ok {
-			w.Name = name
 			w.Standing = m.Standing
 			w.Why = m.Why
 			row = workerRow{FleetWorker: w, Status: standingBadge(m.Standing), GateMachine: true}
-			err = nil
 		}
-	}
-
-	if err != nil {
-		return page{}, err
 	}
 
 	// Offer the actions that would change its status. Standing is "" for a healthy worker.
@@ -131,14 +144,21 @@ func loadWorker(r *request) (page, error) {
 	if w.Connected != "" && w.Standing != "draining" {
 		verbs = append(verbs, "drain")
 	}
-	if w.Standing != "held" || w.Until != "" { // a user's hold replaces an automatic one, and does not expire
+	canBeHeld := w.Standing != "held" || w.Until != "" // a user's hold replaces an automatic one, and does not expire
+	if canBeHeld && (w.Connected != "" || row.GateMachine) {
 		verbs = append(verbs, "hold")
 	}
-	if w.Standing != "" {
+	if w.Standing != "" || w.Lost != "" {
 		verbs = append(verbs, "release")
 	}
 
 	row.Actions = r.workerActions(w.Name, verbs...)
+	if w.Standing == "" && w.Lost != "" && len(row.Actions) > 0 {
+		dismiss := &row.Actions[0]
+		dismiss.Label = "Dismiss"
+		dismiss.Title = "Dismiss the loss of " + name
+		dismiss.Text = "It no longer counts as lost."
+	}
 	return page{
 		Title:   w.Name,
 		JSON:    "/v1/workers/" + url.PathEscape(w.Name),

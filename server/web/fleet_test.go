@@ -76,7 +76,8 @@ func TestAWorkersPageOffersWhatApplies(t *testing.T) {
 		"healthy":           {api.FleetWorker{Connected: connected}, []string{"w/hold", "w/drain", "!w/release"}},
 		"held by a user":    {api.FleetWorker{Worker: api.Worker{Standing: "held"}, Connected: connected}, []string{"!w/hold", "w/release"}},
 		"held by Hone":      {api.FleetWorker{Worker: api.Worker{Standing: "held", Until: connected}, Connected: connected}, []string{"w/hold", "w/release"}},
-		"held and stopped":  {api.FleetWorker{Worker: api.Worker{Standing: "held"}}, []string{"Not connected", "!w/drain", "w/release"}},
+		"held and stopped":  {api.FleetWorker{Worker: api.Worker{Standing: "held"}}, []string{"not connected", "!w/drain", "w/release"}},
+		"lost":              {api.FleetWorker{Lost: connected}, []string{"not connected", "Lost at", "Dismiss", "!w/hold", "!idle"}},
 		"without a reading": {api.FleetWorker{Worker: api.Worker{Cards: []loop.Card{{Busy: -1, Used: -1, Memory: -1, Celsius: -1, Watts: -1}}}, Connected: connected}, []string{"!-1 ", "!-1%", "!-0.0"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -90,5 +91,9 @@ func TestAWorkersPageOffersWhatApplies(t *testing.T) {
 func TestAHeldGateMachineHasAPage(t *testing.T) {
 	h, _ := newUI(map[string]any{"GET /v1/gates": api.GateList{Pool: api.GatePool{Machines: []api.GateMachine{{Name: "cpu-1", Standing: "held"}}}}})
 	expect(t, visit(h, "/fleet/cpu-1", nil), http.StatusOK, "Gate machine", "cpu-1/release")
-	expect(t, visit(h, "/fleet/cpu-2", nil), http.StatusNotFound)
+}
+
+func TestAWorkerThatHasStoppedIsNotConnected(t *testing.T) {
+	h, _ := newUI(nil)
+	expect(t, visit(h, "/fleet/w", nil), http.StatusOK, "not connected", "!connected since", "!/fleet/w/")
 }

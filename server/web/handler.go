@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"hone/api"
+	"hone/loop"
 	"hone/report"
 	"hone/server/resultcache"
 )
@@ -65,7 +66,8 @@ func New(o Options) *Handler {
 	h.mux.HandleFunc("GET /login", h.serveLogin)
 	h.mux.HandleFunc("GET "+signOnPath, h.serveSignOn)
 	h.mux.HandleFunc("GET /static/{version}/{name...}", serveStatic)
-	h.mux.HandleFunc("/", h.serveAPI)
+	h.mux.HandleFunc("POST /sql/csv", h.serveCSV)
+	h.mux.HandleFunc("/", h.serveOther)
 	return h
 }
 
@@ -85,6 +87,44 @@ func (h *Handler) serveAPI(w http.ResponseWriter, r *http.Request) {
 		r.Header.Add("Via", via)
 	}
 	h.API.ServeHTTP(w, r)
+}
+
+// serveOther passes a request for neither a view nor /v1 to the API, which also serves its documentation and probes. A
+// visitor who follows a wrong link gets the problem as a page.
+func (h *Handler) serveOther(w http.ResponseWriter, httpRequest *http.Request) {
+	if httpRequest.Method != http.MethodGet || !strings.Contains(httpRequest.Header.Get("Accept"), "text/html") {
+		h.serveAPI(w, httpRequest)
+		return
+	}
+
+	filter := &notFoundFilter{ResponseWriter: w}
+	h.serveAPI(filter, httpRequest)
+	if filter.caught {
+		w.Header().Del("Content-Length")
+		h.servePage(w, httpRequest, &view{load: func(r *request) (page, error) {
+			return page{}, loop.NotFound("path", "there is no page %s", r.URL.Path)
+		}})
+	}
+}
+
+// notFoundFilter discards a response that says that a path is unknown, or that needs a sign-in to say so.
+type notFoundFilter struct {
+	http.ResponseWriter
+	caught bool
+}
+
+func (f *notFoundFilter) WriteHeader(status int) {
+	f.caught = status == http.StatusNotFound || status == http.StatusUnauthorized
+	if !f.caught {
+		f.ResponseWriter.WriteHeader(status)
+	}
+}
+
+func (f *notFoundFilter) Write(p []byte) (int, error) {
+	if f.caught {
+		return len(p), nil
+	}
+	return f.ResponseWriter.Write(p)
 }
 
 // setHeaders sets the headers that all of the UI's responses have.

@@ -11,6 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop/roundnote"
 	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/report/describe"
 )
 
@@ -147,6 +148,8 @@ func (f *campaignFrame) explain(c *api.Component, d *api.Decision) string {
 		return "Scenarios near the real examples on which the model failed."
 	case c.Rows > 0:
 		return "One sample for each of " + plural(float64(c.Rows), "combination") + " of levels."
+	case c.Over == string(space.OverCurriculum):
+		return "Drawn from the whole space, with larger shares for the levels that the evidence favours."
 	case len(c.Slice) == 0 && d.Tilt != nil:
 		return "The base: drawn from the whole space, and tilted by the sample scores: levels whose samples score high get larger shares."
 	case len(c.Slice) == 0:

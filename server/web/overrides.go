@@ -85,6 +85,7 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	}
 	add(policy.Pins, badge{"pinned", "info"}, "pin")
 	add(policy.Bans, badge{"banned", "warn"}, "ban")
+	view.addSignOffBans(f)
 	if view.CanEdit {
 		view.Actions = []form{view.override(f, "pin", nil), view.override(f, "ban", nil)}
 	}
@@ -102,6 +103,19 @@ func (f *campaignFrame) policy() (*overrides, error) {
 		})
 	view.Changes = lists.Head(diff.Changes, maxParts)
 	return view, err
+}
+
+// addSignOffBans adds the bans that are the campaign's own. They are in no policy, so no form removes them.
+func (o *overrides) addSignOffBans(f *campaignFrame) {
+	for _, ban := range f.SignOffBans {
+		ban.Author = "" // Hone itself
+		o.Rows = append(o.Rows, overrideRow{
+			Override: ban,
+			Name:     sliceName(ban.Slice),
+			URL:      f.SliceURL(ban.Slice),
+			Kind:     badge{"banned", "warn"},
+		})
+	}
 }
 
 // override returns the form of hone policy VERB. Without a slice, the form has a field for one.

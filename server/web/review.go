@@ -204,7 +204,7 @@ func (v *reviewView) queueGallery(ctx context.Context, after, current string) (g
 func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
 	// An acceptance can be overruled. Any other verdict is final.
 	accepted := item.Review != nil && item.Review.Verdict == "accept"
-	if item.Review != nil && !accepted {
+	if !accepted && (item.Review != nil || item.Withdrawn) {
 		return
 	}
 
@@ -243,7 +243,7 @@ func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
 		return
 	}
 
-	const effect = "The sample is withdrawn and generated again. This is final."
+	effect := "The sample is withdrawn, which is final. " + replacementOf(item)
 	v.Verdicts = []form{verdict("reject", "Reject", "r", effect), verdict("wrong_label", "Wrong label", "l", effect)}
 	for i := range v.Verdicts {
 		v.Verdicts[i].Tone = "danger"

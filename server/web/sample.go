@@ -215,8 +215,8 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 			Title:   "Withdraw " + item.Sample,
 			Tone:    "danger",
 			Fields:  []field{requiredReason},
-			Text:    "The campaign generates a replacement. Published versions keep the sample, and get an advisory.",
-			URL:     f.SampleURL(item.Sample) + "/withdraw",
+			Text:    replacementOf(&item) + " Published versions keep the sample, and get an advisory.",
+			URL:     r.withParameters(f.SampleURL(item.Sample)+"/withdraw", galleryParameters...),
 			Hidden:  map[string]string{"digest": item.Digest.String()},
 			Command: command("sample", "withdraw", item.Digest.String(), "--only", name),
 		}
@@ -230,6 +230,14 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 	}), nil
 }
 
+// replacementOf says what follows if a committed sample is withdrawn.
+func replacementOf(item *api.ReviewItem) string {
+	if item.NotReplaced != "" {
+		return "Nothing replaces it, because " + item.NotReplaced + "."
+	}
+	return "The campaign generates a replacement."
+}
+
 // withdrawSample handles the form Withdraw. It withdraws only this sample, not others with the same bytes.
 func withdrawSample(r *request) (result, error) {
 	digest, err := sample.ParseDigest(r.PostFormValue("digest"))
@@ -238,13 +246,17 @@ func withdrawSample(r *request) (result, error) {
 	}
 
 	campaign := r.PathValue("name")
-	_, err = r.API.Withdraw(r.Context(), api.Withdraw{
+	withdrawn, err := r.API.Withdraw(r.Context(), api.Withdraw{
 		Digests: []loop.Digest{digest},
 		Only:    []string{campaign + "/" + r.PathValue("sample")},
 		Steer:   r.steer(),
 	})
-	return result{
-		Next:  campaignURL(campaign) + "/samples?withdrawn=" + url.QueryEscape(r.PathValue("sample")),
-		Leave: true,
-	}, err
+
+	// Return to the list from which the sample was opened.
+	query := r.URL.Query()
+	query.Set("withdrawn", r.PathValue("sample"))
+	if withdrawn.NotReplaced != "" {
+		query.Set("replaced", "no")
+	}
+	return result{Next: withQuery(campaignURL(campaign)+"/samples", query), Leave: true}, err
 }

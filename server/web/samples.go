@@ -220,7 +220,7 @@ func (f *campaignFrame) gallery(
 		s := &list.Samples[i]
 		levels := lists.Map(space.Factors, func(f loop.Factor) string { return s.Levels[f.Name] })
 		g.Tiles[i].Sample = s.Sample
-		g.Tiles[i].URL = f.r.withParameters(f.SampleURL(s.Sample), displayParameters...)
+		g.Tiles[i].URL = f.r.withParameters(f.SampleURL(s.Sample), galleryParameters...)
 		g.Tiles[i].Caption = caption(space, levels)
 	}
 	return g, err
@@ -333,6 +333,9 @@ func thumbnailURL(digest loop.Digest, options api.ThumbnailOptions) string {
 
 // displayParameters are the query parameters that say how images are drawn. Links between samples keep them.
 var displayParameters = []string{"labels", "window", "level"}
+
+// galleryParameters also have the filters of a list of samples. A sample's page keeps them, to lead back to that list.
+var galleryParameters = append([]string{"where", "split", "round", "after", "weak_class"}, displayParameters...)
 
 // thumbnailOptions reads the [displayParameters]. It limits the window and the level (see [display]) to 16 bits.
 func (r *request) thumbnailOptions() (options api.ThumbnailOptions, err error) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -106,6 +108,34 @@ func loadSQL(r *request) (page, error) {
 		p.Command = command("sql", v.Query)
 	}
 	return p, nil
+}
+
+// The last byte of a response of serveCSV.
+const (
+	csvComplete   = "0"
+	csvIncomplete = "1"
+)
+
+// serveCSV sends all rows of the query q to the page's script, and then a byte that says whether they are complete. The
+// API aborts a result that fails, and a browser then discards the last line, which has the reason.
+func (h *Handler) serveCSV(w http.ResponseWriter, r *http.Request) {
+	query := r.Clone(r.Context())
+	query.Method = http.MethodGet
+	query.URL = &url.URL{Path: "/v1/sql", RawQuery: r.URL.RawQuery}
+	query.RequestURI = query.URL.RequestURI()
+	query.Header.Del("Accept-Encoding")
+
+	defer func() {
+		switch cause := recover(); cause {
+		case nil:
+			_, _ = io.WriteString(w, csvComplete) // the client may have disconnected
+		case http.ErrAbortHandler:
+			_, _ = io.WriteString(w, csvIncomplete)
+		default:
+			panic(cause)
+		}
+	}()
+	h.serveAPI(w, query)
 }
 
 // firstRows formats as many rows as fit on a page, and at least one.

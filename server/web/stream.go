@@ -109,9 +109,8 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool
 
 	problem := h.problem(r, err)
 
-	// A 404 for a page that was just shown means that its subject was deleted or hidden. The section Fleet is exempt: a
-	// worker is never private, and is missing for a moment whenever it reconnects.
-	subjectGone := shown && problem.Status == http.StatusNotFound && v.section != "Fleet"
+	// A 404 for a page that was just shown means that its subject was deleted or hidden.
+	subjectGone := shown && problem.Status == http.StatusNotFound
 	if problem.Status == http.StatusUnauthorized || subjectGone {
 		return event{kind: eventReload}
 	}
