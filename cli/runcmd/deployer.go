@@ -42,6 +42,7 @@ func runDeploy(ctx context.Context, stderr io.Writer) error {
 		return err
 	}
 	deploy := child.Command(context.WithoutCancel(ctx), self, "model", "deploy")
+	deploy.Args[0] = os.Args[0] // self has the name of a link's target
 	deploy.Dir = project.InRoot(".")
 	deploy.Env = os.Environ() // that command withholds the credentials from on_promotion
 	deploy.Stderr = stderr
