@@ -123,6 +123,8 @@ type loopModel struct {
 	// Story completes a sentence whose subject is the model.
 	Story   string
 	Actions []form
+	// Wrong has its failures among the photographs that it has predicted for production.
+	Wrong failedAnswers
 
 	night *api.Night
 }
@@ -149,6 +151,9 @@ func (r *request) openLoopModel(name string) (*loopModel, error) {
 	if r.canSteer(l) {
 		m.Actions = l.promotion(m.night)
 	}
+	loader := r.patientLoader(picturesTimeout)
+	m.Wrong.load(r, loader, l, name)
+	loader.wait()
 
 	query := r.URL.Query()
 	if !query.Has("set") && !query.Has("vs") && !query.Has("result") {

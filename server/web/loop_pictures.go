@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -15,8 +16,9 @@ import (
 )
 
 const (
-	// glimpseSize is the number of pictures in each of the grids on a loop's page.
-	glimpseSize = 12
+	// A loop's page has glimpseSize photographs, as many samples, and failuresShown failures.
+	glimpseSize   = 12
+	failuresShown = 8
 	// picturesTimeout is how long the first paint waits for them. The page's forms must also work while SQL does not.
 	picturesTimeout = 250 * time.Millisecond
 )
@@ -26,6 +28,34 @@ type loopPictures struct {
 	// Night is the night of Photographs and Samples, or nil.
 	Night                *api.Night
 	Photographs, Samples glimpse
+	// Wrong has the failures of the models in production.
+	Wrong failedAnswers
+}
+
+// failedAnswers has the answered photographs that some models got wrong, for the component "failed-answers". It is zero if no
+// photograph has an answer.
+type failedAnswers struct {
+	// Subject names the models.
+	Subject string
+	Found   deferred[wrongPhotographs]
+}
+
+// load loads the failures of a model or, for "", of all models that have predicted the loop's questions.
+func (f *failedAnswers) load(r *request, loader *deferredLoader, l *nightlyLoop, model string) {
+	if l.Labels.Answered == 0 {
+		return
+	}
+	f.Subject = "production"
+	if model != "" {
+		f.Subject = "this model"
+	}
+
+	f.Found.load(loader, func(ctx context.Context) (wrongPhotographs, error) {
+		bounded := *r
+		bounded.Request = r.WithContext(ctx)
+		found, err := bounded.wrongPhotographs(l.Name, l.Camera(), model, failuresShown)
+		return *cmp.Or(found, &wrongPhotographs{}), err
+	})
 }
 
 // glimpse shows some samples of a dataset version. It is zero if there is no such version.
@@ -50,6 +80,7 @@ func (p *loopPictures) load(r *request, l *nightlyLoop) {
 		p.Samples.URL = fmt.Sprint(campaignURL(campaign), "/samples?round=", round)
 		p.Samples.load(r, loader, l.Name, p.Night.Round)
 	}
+	p.Wrong.load(r, loader, l, "" /* model */)
 	loader.wait()
 }
 

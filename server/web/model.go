@@ -28,11 +28,13 @@ type modelView struct {
 	// Campaign is the one whose learn_from entry defines a failure, if any.
 	Campaign string
 	// Obstacle says why there are no examples to show.
-	Obstacle  string
-	Choices   filters
-	Examples  examplesView
-	Summary   deferred[modelSummary]
-	Confusion deferred[confusionView]
+	Obstacle string
+	// MissingSet is the set that the URL names, if the model has no results on it.
+	MissingSet string
+	Choices    filters
+	Examples   examplesView
+	Summary    deferred[modelSummary]
+	Confusion  deferred[confusionView]
 	// Classes is the table of results by class. It is empty if the model has none.
 	Classes deferred[report.ClassTable]
 
@@ -111,6 +113,11 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		if slices.ContainsFunc(e.Sets, isRequestedSet) {
 			model = e
 		}
+	}
+
+	if set != "" && !slices.ContainsFunc(view.allSets, isRequestedSet) {
+		view.MissingSet = set
+		set = ""
 	}
 
 	// Build the comparison: Sides[0] is the control, and Sides[1] the model. Every other version with outcomes in the

@@ -53,5 +53,24 @@ describe("nights", () => {
     assert.ok(rows[0].includes(markup), rows[0]);
     assert.match(rows[1], /2025-03-04\s+refused/i);
     await audit(page);
+
+    await page.setViewportSize({ width: 390, height: 800 });
+    const refused = await page.locator("table.nights tbody tr").nth(1).innerText();
+    assert.match(refused, /74\.0%.*Of its results/s, "a phone shows every column");
+  });
+
+  test("a tuner rolls back with a reason, and is told that the project has yet to deploy the model", async (t) => {
+    const page = await open(t, browser, `${cluster.url}/loops/${loop}`);
+    await page.locator("#actions").getByRole("button", { name: "Roll back" }).click();
+    const dialog = page.getByRole("dialog", { name: `Roll back to ${loop}@2025-03-02?` });
+    await dialog.getByRole("button", { name: "Roll back" }).click();
+    await dialog.getByText("needs a reason").waitFor();
+
+    await dialog.getByLabel("Reason").fill("it misses the new part");
+    await dialog.getByRole("button", { name: "Roll back" }).click();
+
+    await page.getByText("not deployed yet").waitFor();
+    assert.match(await page.locator("main").innerText(), /hone model deploy.*@2025-03-02 was restored by web.*it misses the new part/s);
+    assert.equal((await cluster.get(`/v1/loops/${loop}`)).production.name, `${loop}@2025-03-02`);
   });
 });

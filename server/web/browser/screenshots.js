@@ -53,8 +53,11 @@ const scenes = {
   },
   nightly: {
     start: nightly,
-    views: { loop: "/loops/parts-nightly", history: "/models/parts-nightly", overview: "/" },
-    pictures: { "docs/images/web-loop.png": ["loop", "light", 1100, loopChart] },
+    views: { loop: "/loops/parts-nightly", history: "/models/parts-nightly", models: "/models", overview: "/", refused },
+    pictures: {
+      "docs/images/web-loop.png": ["loop", "light", 1200, loopChart],
+      "docs/images/web-refused.png": ["refused", "light"],
+    },
   },
   starter: {
     start: starter,
@@ -142,6 +145,12 @@ async function nightly() {
   const process = cluster.spawn(["demo", "--nightly", "--data", "demo"]);
   cluster.nodes.push({ url: (await process.prints(/stays up on (\S+)/, 900_000))[1], process });
   return cluster;
+}
+
+// refused returns the page of the loop's first refused model.
+async function refused(cluster) {
+  const { entries } = await cluster.get("/v1/loops/parts-nightly");
+  return `/models/${entries.find((entry) => entry.night?.state === "refused").night.model.name}`;
 }
 
 function loopChart(page) {
