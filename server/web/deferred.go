@@ -85,7 +85,7 @@ func cached[T any](
 	return resultcache.Get(ctx, r.results, resultKey[T](r, key), revision, 0, fetch)
 }
 
-// cachedAtLeast is like [cached], for a result that needs no SQL and that a visitor may just have changed. A first
+// cachedAtLeast is like [cached], for a result that is cheap and that a visitor may just have changed. A first
 // paint gets a result that reflects at least the given sequence; only live updates may get an older one.
 func cachedAtLeast[T any](
 	ctx context.Context, r *request, sequence uint64, key []any, fetch func(context.Context) (T, error),

@@ -104,7 +104,7 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 
 // queue returns a page of the campaign's review queue.
 func (f *campaignFrame) queue(filter api.ReviewFilter) (api.ReviewQueue, error) {
-	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, filter},
+	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, f.reviewKey(filter),
 		func(ctx context.Context) (api.ReviewQueue, error) {
 			return f.r.API.ReviewQueue(ctx, f.Name, filter)
 		})

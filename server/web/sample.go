@@ -35,9 +35,15 @@ type shownSample struct {
 
 type sampleFact struct{ Name, Value, URL string }
 
-// item returns a sample by its name. The cache key includes the number of reviewers' verdicts, so a new one shows.
+// reviewKey returns the cache key of a result that describes samples for review. It has what changes them without
+// advancing the sequence: verdicts, and the state and settings that decide whether a sample is replaced.
+func (f *campaignFrame) reviewKey(subject any) []any {
+	return []any{f.Name, f.Verdicts, f.State, f.Version, f.Round, subject}
+}
+
+// item returns a sample by its name.
 func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
-	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, key},
+	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, f.reviewKey(key),
 		func(ctx context.Context) (api.ReviewItem, error) {
 			return f.r.API.ReviewItem(ctx, f.Name, key)
 		})
@@ -189,7 +195,8 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 	name := f.Name + "/" + item.Sample
 	loader := f.deferredLoader()
 	v.Lineage.load(loader, func(ctx context.Context) (lineage, error) {
-		return cached(ctx, r, revisionAt(f.Sequence), []any{name, f.Verdicts},
+		// A new dataset version or model advances the log, but not the sequence.
+		return cachedAtLeast(ctx, r, r.node.Applied, []any{name, f.Verdicts, item.Withdrawn},
 			func(ctx context.Context) (lineage, error) {
 				// The response lists all samples with these bytes. It may lack one that was never committed.
 				why, err := r.API.Why(ctx, item.Digest)
