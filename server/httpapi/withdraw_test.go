@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"hone/api"
 	"hone/coordinator"
@@ -97,6 +98,39 @@ func TestOutcomesOfWithdrawn(t *testing.T) {
 		one := found[rows[0].Digest]
 		if len(found) != 1 || one.Domain != sample.Evaluation || one.Source != "" || one.SpaceVersion != 1 || len(one.Scenario.Codes) == 0 || slices.ContainsFunc(one.Scenario.Codes, func(c loop.Code) bool { return c != space.Unknown }) {
 			t.Errorf("%+v", found)
+		}
+	})
+}
+
+// C13: of two attempts of one index that were both withdrawn, each keeps the versions that were published with it.
+func TestAWithdrawnSampleKeepsItsOwnVersions(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Campaign(coordinatortest.ThreeRounds)
+		session := w.Join("ann")
+		w.Work(session, "ann")
+		_, rows := w.rowsOfVersion("c@1")
+		name, _ := loop.ParseKey(rows[0].Key)
+		withdraw := func(attempt int, reason string) loop.Digest {
+			name.Attempt = attempt
+			digest := coordinatortest.SampleDigest("c", name)
+			w.Pass(time.Second)
+			w.Must("POST", "/v1/samples/withdraw", fmt.Sprintf(`{"digests":[%q],"author":"ann","reason":%q}`, digest, reason))
+			w.Pass(time.Second)
+			return digest
+		}
+
+		first := withdraw(0, "mirrored")
+		w.Work(session, "ann")
+		w.Train("1")
+		w.Work(session, "ann")
+		second := withdraw(1, "blank")
+		w.Restart()
+
+		for digest, want := range map[loop.Digest]string{first: "by ann: mirrored [c@1]", second: "by ann: blank [c@2 c.revised@1]"} {
+			made := asked[api.Why](w, "GET", "/v1/samples/"+digest.String()+"/why", "").Made[0]
+			if got := fmt.Sprint(made.Withdrawal, " ", made.Datasets); got != want {
+				t.Errorf("%s: got %s, want %s", made.Sample, got, want)
+			}
 		}
 	})
 }

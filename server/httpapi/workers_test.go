@@ -9,6 +9,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/leader"
+	"hone/internal/lists"
 	"hone/tests/coordinatortest"
 )
 
@@ -106,4 +108,37 @@ func TestACampaignSaysWhichWorkerItLacks(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAWorkerThatVanishesWithItsUnitsNeedsAttention(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Campaign(coordinatortest.OneRound)
+		w.Join("stays")
+		w.Coord.Leave(w.Join("idle"), nil)
+		for _, name := range []string{"returns", "dismissed", "gone"} {
+			session := w.Join(name)
+			w.Next(session, 1)
+			w.Coord.Leave(session, nil)
+		}
+		wantLost := func(when string, want ...string) {
+			t.Helper()
+			fleet := asked[api.Fleet](w, "GET", "/v1/fleet", "")
+			got := lists.Map(fleet.Absent, func(a api.AbsentWorker) string { return a.Name })
+			isReported := strings.Contains(strings.Join(w.attention(), " "), "did not return: "+strings.Join(want, ", "))
+			if !slices.Equal(got, want) || fleet.Totals.Lost != len(want) || isReported != (len(want) > 0) {
+				t.Errorf("%s: got %+v and %q, want %q", when, fleet, w.attention(), want)
+			}
+		}
+
+		wantLost("while they may reconnect")
+		w.Pass(time.Minute)
+		wantLost("after that", "dismissed", "gone", "returns")
+
+		w.Join("returns")
+		w.Must("POST", "/v1/workers/dismissed/release", "")
+		wantLost("after a return and a release", "gone")
+
+		w.Pass(leader.LostRetention)
+		wantLost("an hour later")
+	})
 }

@@ -100,6 +100,14 @@ func TestRealResultsAreTheHeadline(t *testing.T) {
 	c.page("/?wait=1", `>98.0%</a><span class="note clip" title="late@1">real, version 1</span>`)
 	c.expect("dataset impact late@1 late@2", cmdutil.ExitOK, "late.eval (synthetic examples)",
 		"The real examples allow no comparison: late@1 has 98.0 % on 100 examples, and late@2 has no results.")
+
+	// Only the model from before the campaign has real results, so they say nothing about the campaign.
+	c.field("first", 0, "field@1", 2)
+	c.seal("first@0")
+	c.nightly("first")
+	c.page("/campaigns/first?wait=1", "<dt>Real accuracy</dt>", "after round 0")
+	c.night("first", 1)
+	c.page("/campaigns/first?wait=1", "<dt>Synthetic accuracy</dt>", "after round 1")
 }
 
 // A verdict stays on the set that has steered neither model, although the curves show the real examples.

@@ -104,6 +104,13 @@ describe("the SQL page", () => {
     assert.equal((await download(page)).trim().split("\n").length, 1_000_001);
   });
 
+  test("a download that fails after its first rows says why, and saves no file", async (t) => {
+    const page = await visit(t, link("SELECT CAST(CASE WHEN range < 300000 THEN '1' ELSE 'one' END AS INT) FROM range(400000)"));
+    page.on("download", () => assert.fail("a file was saved"));
+    await page.getByRole("link", { name: "Download CSV" }).click();
+    assert.match(await page.getByRole("alert").innerText(), /No file was saved: .*'one'/s);
+  });
+
   test("HTML stays text; NULL, lists and long values are readable", async (t) => {
     const query = `SELECT '${markup}' AS "${markup.replaceAll('"', '""')}", NULL a, 'NULL' b, ['<', NULL] c, repeat('long ', 5000) d`;
     const page = await visit(t, link(query));
