@@ -207,10 +207,11 @@ func describeEvidence(r *api.Round) string {
 	if r.Decision.EvidenceRows == 0 {
 		return "none yet"
 	}
-	return fmt.Sprintf("%d rows as of the server's change number %d%s", r.Decision.EvidenceRows, r.Sequence, failureRateClause(r.Decision))
+	return fmt.Sprintf("%d rows as of the server's change number %d%s", r.Decision.EvidenceRows, r.Sequence,
+		humanize.Optional("%s (newer models weigh more)", failureRateClause(r.Decision)))
 }
 
 // failureRateClause returns the clause that gives the failure rate of a decision's evidence, or "" if it is not known.
 func failureRateClause(d *api.Decision) string {
-	return humanize.Optional(", of which %s failed (newer models weigh more)", humanize.FailureRate(d.FailureRate))
+	return humanize.Optional(", of which %s failed", humanize.FailureRate(d.FailureRate))
 }

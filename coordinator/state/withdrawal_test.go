@@ -35,14 +35,15 @@ func TestAWithdrawalIsRecordedOnceWithItsAuthorAndDigest(t *testing.T) {
 
 // C13.
 func TestACampaignKeepsItsLatestWithdrawals(t *testing.T) {
-	s, reference := withCommittedSamples(t, MaxWithdrawals+1)
+	s, reference := withCommittedSamples(t, 2)
 	mustApply[VersionRaised](t, s, raise(RecordingWithdrawals))
+	s.mutableCampaign("c").review.withdrawals = make([]Withdrawal, MaxWithdrawals)
 
-	mustApply[Revoked](t, s, withdraw(reference, MaxWithdrawals+1))
+	mustApply[Revoked](t, s, withdraw(reference, 2))
 
 	got := s.Withdrawals("c")
 	wantEqual(t, "withdrawals", len(got), MaxWithdrawals)
-	wantEqual(t, "the oldest", got[0].Name, sampleName(1, 0))
+	wantEqual(t, "the latest", got[MaxWithdrawals-1].Name, sampleName(1, 0))
 }
 
 // C13.
