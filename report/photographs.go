@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"hone/api"
+	"hone/api/testset"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -35,7 +36,10 @@ func (q *querier) realDatasets(ctx context.Context) ([]loop.Reference, error) {
 	if reference, found := q.arm.likenessReference(); found {
 		return []loop.Reference{reference}, nil
 	}
-	return queryRows[loop.Reference](ctx, q, queries.Text("real_datasets", q.arm.schema, q.arm.Name))
+
+	// A report is made to be shared, so it has no test images (C53).
+	imported, err := queryRows[loop.Reference](ctx, q, queries.Text("real_datasets", q.arm.schema, q.arm.Name))
+	return lists.Filter(imported, func(r loop.Reference) bool { return !testset.Is(r.Dataset) }), err
 }
 
 // likenessReference returns the photographs that steer the arm.

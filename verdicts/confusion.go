@@ -153,9 +153,9 @@ func (s *Source) answers(ctx context.Context, key, outcomes string) (map[string]
 	return out, err
 }
 
-// AnswersOn returns the answers on a sample, by model version.
-func (s *Source) AnswersOn(ctx context.Context, sample loop.Digest) (map[string]Answer, error) {
-	return s.answers(ctx, "model_line || '@' || model_version", queries.Text("sample_outcomes", s.Schema, sample))
+// AnswersOn returns the answers on one example, by model version. where is a condition of [Source.OutcomesOn].
+func (s *Source) AnswersOn(ctx context.Context, where string) (map[string]Answer, error) {
+	return s.answers(ctx, "model_line || '@' || model_version", queries.Text("outcomes_where", s.Schema, where))
 }
 
 // addAnswers adds the second side's answers to some of its examples.

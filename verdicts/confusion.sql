@@ -91,9 +91,9 @@ SELECT
 FROM ({outcomes})
 GROUP BY _key
 
--- name: sample_outcomes(schema, sample)
+-- name: outcomes_where(schema, condition)
 FROM "$schema".outcomes
-WHERE sample = $sample
+WHERE {condition}
 
 -- name: example_outcomes(outcomes, examples, condition)
 -- example: examples = 'a', 'b'

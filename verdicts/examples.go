@@ -42,6 +42,8 @@ type Page struct {
 // Example is a sample, or the outcomes of one example.
 type Example struct {
 	Name, URI string
+	// ModelLine and EvalSet are those of the outcomes. They are empty for a sample.
+	ModelLine, EvalSet string
 	// Digest is empty if Hone does not have the example's files.
 	Digest string
 	// Levels are those of the factors, in the space's order. An unknown level is empty.
@@ -153,6 +155,9 @@ func (r *Request) Examples(ctx context.Context, set *Set, listing *Listing) (Pag
 		r.rebinned(), r.levels(),
 	))
 	if err != nil || len(page.Examples) == 0 {
+		return page, err
+	}
+	if err := r.FindSamples(ctx, page.Examples); err != nil {
 		return page, err
 	}
 	return page, r.addAnswers(ctx, set, page.Examples, where)

@@ -95,7 +95,8 @@ WITH examples AS MATERIALIZED (
 	ORDER BY {order}
 	LIMIT $limit OFFSET $offset
 ), shown AS MATERIALIZED (
-	SELECT page.*, example, uri, sample, {levels} AS _levels, ('0x' || sample[8:23])::UBIGINT AS _prefix
+	SELECT page.*, model_line, eval_set, example, uri, sample, {levels} AS _levels,
+		('0x' || sample[8:23])::UBIGINT AS _prefix
 	FROM (SELECT {columns} FROM "$schema".outcomes)
 	JOIN page ON _reference = _position >> 32 AND _row = (_position & 2147483647)::UINTEGER
 	WHERE model_line = $line AND model_version = $version
@@ -109,6 +110,8 @@ SELECT
 	example AS name,
 	if(_digest IS NULL, NULL, sample) AS digest,
 	uri,
+	model_line,
+	eval_set,
 	_levels,
 	_value,
 	_outcomes,

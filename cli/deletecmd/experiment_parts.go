@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/api/code"
+	"hone/api/testset"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -197,6 +198,10 @@ func (s *partSearch) addDatasets(ctx context.Context) error {
 
 	for _, d := range all {
 		isOfRun := d.Mixture == nil && (arms.IsDataset(d.Name) || importedFolder.MatchString(d.Name))
+		if testset.IsOf(d.Name, s.Experiment) {
+			isOfRun = true
+			s.isOwn[d.Name] = true
+		}
 		if isOfRun && s.isUnshared(d.Name) {
 			s.Datasets = append(s.Datasets, d.Name)
 		}

@@ -75,7 +75,7 @@ func OpenBoxes(name string, options realdata.Options) (*Set, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the ground truth %s: %w", name, err)
 	}
-	return newSet(source), nil
+	return NewSet(source), nil
 }
 
 // OpenPoints reads images with keypoints.
@@ -91,7 +91,7 @@ func OpenPoints(name string, options realdata.Options) (*Set, error) {
 		return nil, fmt.Errorf("the ground truth %s: %w", name, err)
 	}
 
-	set := newSet(source)
+	set := NewSet(source)
 	for i, example := range source.Examples {
 		var record struct{ ID json.RawMessage }
 		_ = json.Unmarshal(example.Label, &record) // only the records of COCO have an ID
@@ -120,7 +120,7 @@ func OpenMasks(name string, options realdata.Options) (*Set, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the ground truth %s: %w", name, err)
 	}
-	return newSet(source), nil
+	return NewSet(source), nil
 }
 
 // OpenClasses reads a folder for each class, or a list of files with their classes. It returns nil for another layout.
@@ -132,10 +132,11 @@ func OpenClasses(name string, options realdata.Options) (*Set, error) {
 	case source == nil, source.Examples == nil:
 		return nil, nil
 	}
-	return newSet(source), nil
+	return NewSet(source), nil
 }
 
-func newSet(source *realdata.Set) *Set {
+// NewSet indexes the examples of a source, in their order.
+func NewSet(source *realdata.Set) *Set {
 	set := &Set{Source: source, Classes: map[int]string{}, IsCOCO: source.Format == folder.FormatCOCO}
 	for i, class := range source.Numbering.Classes {
 		if number, err := strconv.Atoi(source.Numbering.IDs[i]); err == nil {

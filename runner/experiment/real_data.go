@@ -6,8 +6,10 @@ import (
 	"slices"
 
 	"hone/dataio/export"
+	"hone/internal/lists"
 	"hone/runner/userdata/labelrequest"
 	"hone/runner/userdata/realimages"
+	"hone/runner/userdata/testimages"
 )
 
 // askForLabels waits until people have labelled the photographs that Hone chooses, unless the project has labels.
@@ -59,6 +61,20 @@ func (r *experimentRun) saveRealImages() error {
 		sets = append(sets, set)
 	}
 	return realimages.Save(r.ws.Entry.Name, r.ws.Entry.Suffix, sets)
+}
+
+// sendTestImages gives the server the images that the experiment's outcomes name.
+func (r *experimentRun) sendTestImages(ctx context.Context) {
+	if !r.ws.IsScript {
+		return
+	}
+	for _, set := range lists.SortedKeys(r.ws.Script.Sets()) {
+		sender := testimages.Sender{Workspace: r.ws, Subject: r.ws.Entry.Name, Set: set, EvalSet: set}
+		err := sender.SendNamed(ctx, r.ws.Campaigns.Names(r.seeds))
+		if err != nil && ctx.Err() == nil {
+			r.ws.Warnf("The web UI lacks the images of %s: %v.", set, err)
+		}
+	}
 }
 
 // checkAndRecordData is like checkTrainingData, and also records the classes of the data.

@@ -185,6 +185,7 @@ func (r *experimentRun) compare(ctx context.Context, name string) (*Result, erro
 		return nil, err
 	}
 	r.ws.History.EndCorrections()
+	r.sendTestImages(ctx)
 	result.Reused = !trainings.trained
 	return result, nil
 }

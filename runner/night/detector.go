@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/testset"
 	"hone/dataio/groundtruth"
 	"hone/dataio/predictions"
 	"hone/internal/filetree"
@@ -133,6 +134,8 @@ func (e *evaluator) detectInFixedSet(ctx context.Context, model steps.Model, pat
 		return detection.Image{Found: boxes.ByImage[name], Objects: reader.Objects[name]}
 	})
 	stored := storedDetections{Detections: *plan.NewDetections(images), Key: e.detectionsKey(model.Night, on.edition)}
+	stored.Edition = on.edition
+	stored.Errors = listErrors(lists.SortedKeys(reader.Objects), images, stored.Detections.Cutoff(), on)
 	if err := e.results.SaveDetections(model.Night.Day, stored); err != nil {
 		return "", err
 	}
@@ -146,6 +149,9 @@ type storedDetections struct {
 	plan.Detections
 	// Key identifies the model, the set and the command predict.
 	Key string
+	// Errors are those on that Edition of the set, for the web UI.
+	Edition int
+	Errors  *testset.DetectorErrors
 }
 
 func (e *evaluator) detectionsKey(night *api.Night, edition int) string {

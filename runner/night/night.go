@@ -132,6 +132,9 @@ func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show f
 	if night.State == api.NightRefused && night == l.History.Standing.Last() && !s.isCheck {
 		s.notef("To train again after a repair: hone night --date %s --again", s.day)
 	}
+	if !isRepeated && !s.isCheck {
+		sendTestImages(limited, s, l.History, night)
+	}
 	if !isRepeated && playErr == nil {
 		tidy(ctx, s, l.History)
 	}

@@ -59,7 +59,7 @@ func loadAlert(r *request) (page, error) {
 
 // failingExample is a row of the query alert_examples. Digest is empty if Hone does not have the example's files.
 type failingExample struct {
-	Name, URI, Digest string
+	Name, URI, Digest, EvalSet string
 	verdicts.Cell
 }
 
@@ -69,16 +69,27 @@ func (r *request) failingExamples(ctx context.Context, a *api.Alert) (v examples
 		return v, err
 	}
 	query := queries.Text("alert_examples", source.Schema, a.Examples, alertExamples)
-	rows, err := cachedCurrent(ctx, r, []any{query}, func(ctx context.Context) ([]failingExample, error) {
-		return verdicts.Rows[failingExample](ctx, &source, query)
+	examples, err := cachedCurrent(ctx, r, []any{query}, func(ctx context.Context) ([]verdicts.Example, error) {
+		rows, err := verdicts.Rows[failingExample](ctx, &source, query)
+		if err != nil {
+			return nil, err
+		}
+		examples := lists.Map(rows, func(e failingExample) verdicts.Example {
+			return verdicts.Example{
+				Name:      e.Name,
+				URI:       e.URI,
+				ModelLine: a.ModelLine,
+				EvalSet:   e.EvalSet,
+				Digest:    e.Digest,
+				Answer:    verdicts.Answer{Cell: e.Cell},
+			}
+		})
+		return examples, source.FindSamples(ctx, examples)
 	})
 	if err != nil {
 		return v, err
 	}
 
-	examples := lists.Map(rows, func(e failingExample) verdicts.Example {
-		return verdicts.Example{Name: e.Name, URI: e.URI, Digest: e.Digest, Answer: verdicts.Answer{Cell: e.Cell}}
-	})
 	err = v.draw(ctx, r, source.Space, examples, "")
 	return v, err
 }

@@ -12,6 +12,7 @@ SELECT
 	uri,
 	if(_prefix IN (FROM stored), sample, NULL) AS digest,
 	-- The query need not have these columns.
+	to_json(listed)->>'eval_set' AS eval_set,
 	to_json(listed)->>'label' AS label,
 	to_json(listed)->>'prediction' AS prediction
 FROM listed

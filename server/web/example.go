@@ -107,9 +107,17 @@ func loadExample(r *request) (page, error) {
 		}
 	}
 
+	loadCondition := func(ctx context.Context) (string, error) {
+		return cachedCurrent(ctx, r, key, func(ctx context.Context) (string, error) { return tables.OutcomesOn(ctx, digest) })
+	}
+
 	// If the URL names a model, mark the objects that it missed in the image.
 	loadAnswers := func(ctx context.Context) (map[string]verdicts.Answer, error) {
-		return tables.AnswersOn(ctx, digest)
+		where, err := loadCondition(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return tables.AnswersOn(ctx, where)
 	}
 	hasObjects := len(v.Sample.Preview.Objects) > 0
 	if model := r.query("model"); model != "" && hasObjects {
@@ -131,7 +139,11 @@ func loadExample(r *request) (page, error) {
 	loader := r.deferredLoader()
 	v.Outcomes.load(loader, func(ctx context.Context) ([]exampleOutcome, error) {
 		all, err := cachedCurrent(ctx, r, key, func(ctx context.Context) ([]verdicts.Accuracy, error) {
-			return tables.Accuracies(ctx, queries.Text("of_sample", digest), maxExampleOutcomes)
+			where, err := loadCondition(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return tables.Accuracies(ctx, where, maxExampleOutcomes)
 		})
 		if err != nil {
 			return nil, err

@@ -12,8 +12,3 @@ FROM "$schema".samples
 WHERE _digest = ('0x' || $digest[8:23])::UBIGINT AND digest = $digest
 ORDER BY _sequence DESC, _row
 LIMIT 1
-
--- name: of_sample(digest)
--- The condition that an outcome is on a sample.
--- within: FROM s.outcomes WHERE {}
-sample = $digest

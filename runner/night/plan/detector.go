@@ -150,7 +150,7 @@ func (d Detector) judge(h *History, tonight *api.Night, e *Evidence) (f findings
 		f.vanished = cmp.Or(f.vanished, describeVanished(e, lost, humanize.Count(len(some), "recent photograph")))
 	}
 	if old := e.Detections[production.Model.Name]; old != nil && e.Detections[tonight.Model.Name] != nil {
-		lost := detection.Vanished(old.Images, e.Detections[tonight.Model.Name].Images, old.threshold(), true /* hasLabels */)
+		lost := detection.Vanished(old.Images, e.Detections[tonight.Model.Name].Images, old.Cutoff(), true /* hasLabels */)
 		f.vanished = cmp.Or(f.vanished, describeVanished(e, lost, "the fixed set"))
 	}
 	return f
@@ -236,7 +236,8 @@ func (d *Detections) Describe(night *api.Night) {
 	}
 }
 
-func (d *Detections) threshold() float64 { return *cmp.Or(d.Threshold, new(defaultThreshold)) }
+// Cutoff returns the score from which the detector is taken at its word.
+func (d *Detections) Cutoff() float64 { return *cmp.Or(d.Threshold, new(defaultThreshold)) }
 
 // pairOnFixedSet compares tonight's detector with an earlier one, which is the best of some candidates. It returns nil without
 // the detections of both.

@@ -1,7 +1,7 @@
 // Package realimages chooses the labelled real images that an experiment's page and report show.
 //
 // The project's state folder keeps their paths, digests and labels, but no pixels: an image that the user deletes or
-// replaces is no longer shown. Nothing here is sent to a server. An unreadable file only costs the page an image.
+// replaces is no longer shown. This package sends nothing to a server. An unreadable file only costs the page an image.
 package realimages
 
 import (
@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"hone/dataio/importing/folder"
 	"hone/dataio/labelled"
 	"hone/dataio/realdata"
 	"hone/internal/lists"
@@ -47,21 +48,29 @@ type storedImage struct {
 
 // OfEvaluation chooses among the data of the key validation or ground_truth.
 func OfEvaluation(key string, source *realdata.Set) Set {
-	return choose("Real evaluation images ("+key+")", source, func(i int) (*labelled.Content, error) {
-		example := &source.Examples[i]
-		if example.Class == "" && example.Masks == nil {
-			picture, err := example.Read(source.Files)
-			return &labelled.Content{Picture: picture}, err
-		}
+	load := func(i int) ([]loop.Member, error) { return SampleOf(source, i) }
+	return choose("Real evaluation images ("+key+")", source, load)
+}
 
-		// Images are decoded by their content, so any known name serves.
-		content, err := os.ReadFile(source.Path(example.Image))
+// SampleOf returns an example of some evaluation data as a sample, whose first member is the image.
+func SampleOf(source *realdata.Set, position int) ([]loop.Member, error) {
+	example := &source.Examples[position]
+	isAnnotated := example.Label != nil || example.Lines != ""
+	if isAnnotated && example.Class == "" && example.Masks == nil {
+		picture, err := example.Read(source.Files)
 		if err != nil {
 			return nil, err
 		}
-		label, err := labelOf(source, example)
-		return &labelled.Content{Members: []loop.Member{{Ext: "image.png", Bytes: content}, label}}, err
-	})
+		return (&labelled.Content{Picture: picture}).AsSample()
+	}
+
+	content, err := os.ReadFile(source.Path(example.Image))
+	members := []loop.Member{{Ext: "image." + folder.Type(example.Image), Bytes: content}}
+	if err != nil || (example.Class == "" && example.Masks == nil) {
+		return members, err
+	}
+	label, err := labelOf(source, example)
+	return append(members, label), err
 }
 
 // labelOf returns an example's mask, or else its class.
@@ -79,12 +88,18 @@ func labelOf(source *realdata.Set, example *realdata.Example) (loop.Member, erro
 
 // OfLabels chooses among the data of the key labels.
 func OfLabels(set *labelled.Set) Set {
-	load := func(i int) (*labelled.Content, error) { return set.Examples[i].Load() }
+	load := func(i int) ([]loop.Member, error) {
+		content, err := set.Examples[i].Load()
+		if err != nil {
+			return nil, err
+		}
+		return content.AsSample()
+	}
 	return choose("Real training images (labels)", set.Source, load)
 }
 
 // choose returns a fixed random subset. load takes a position in the source's examples.
-func choose(title string, source *realdata.Set, load func(int) (*labelled.Content, error)) Set {
+func choose(title string, source *realdata.Set, load func(int) ([]loop.Member, error)) Set {
 	set := Set{Title: title, Size: len(source.Examples)}
 	positions := lists.Head(rand.New(rand.NewPCG(1, 1)).Perm(set.Size), imagesPerSet)
 	slices.Sort(positions)
@@ -94,11 +109,8 @@ func choose(title string, source *realdata.Set, load func(int) (*labelled.Conten
 		if !imagefile.HasExtension(name) {
 			continue
 		}
-		content, err := load(i)
-		if err != nil { // a COCO file of ground truth needs no images
-			continue
-		}
-		if members, err := content.AsSample(); err == nil {
+		members, err := load(i)
+		if err == nil { // a COCO file of ground truth needs no images
 			set.Images = append(set.Images, newStoredImage(name, source.Path(name), members))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/api/testset"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
@@ -110,7 +111,7 @@ func (w *watcher) subjects(s *state.State, now time.Time) (subjects []alerts.Sub
 }
 
 func isWatchable(v *state.DatasetVersion) bool {
-	return v.Import != nil && !v.Protected() && v.Import.AnswersOf == ""
+	return v.Import != nil && !v.Protected() && v.Import.AnswersOf == "" && !testset.Is(v.Name)
 }
 
 // recentVersions returns the versions that fill the rule's history, oldest first. All are of the latest's space (C39).

@@ -1,0 +1,148 @@
+package night
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"slices"
+
+	"hone/api"
+	"hone/api/testset"
+	"hone/dataio/groundtruth"
+	"hone/internal/lists"
+	"hone/loop/evidence"
+	"hone/media/annotation"
+	"hone/media/detection"
+	"hone/runner/night/plan"
+	"hone/runner/userdata/testimages"
+)
+
+// This file gives the web UI the test images, and a detector's errors on them. It follows the decision (C53).
+
+// maxErrorBoxes keeps a model's errors below about 4 MB. Further images have only their counts.
+const maxErrorBoxes = 50_000
+
+// sendTestImages sends the images of each evaluation set in tonight's edition. A failure costs only a warning.
+func sendTestImages(ctx context.Context, s *session, h *plan.History, night *api.Night) {
+	if s.ws.EvaluationDigest() != h.Terms.Tests { // the files are no longer those of the edition
+		return
+	}
+
+	for _, set := range lists.SortedKeys(s.ws.Script.Sets()) {
+		evalSet := s.ws.Trainer.ProjectSet(ctx, set, h.Terms.TestVersion).EvalSet
+		sender := &testimages.Sender{Workspace: s.ws, Subject: s.name, Set: set, EvalSet: evalSet}
+		var err error
+		if s.task.asksForBoxes && h.Terms.IsMeasured && set == s.ws.VerdictSet() {
+			err = sendErrors(ctx, s, sender, h, night)
+		} else {
+			err = sender.SendNamed(ctx, []string{s.name})
+		}
+		if err != nil {
+			s.ws.Warnf("The web UI lacks images of %s, and the next night tries again: %v.", evalSet, err)
+		}
+	}
+}
+
+// sendErrors sends the errors of tonight's detector and of its rivals, with their images.
+func sendErrors(ctx context.Context, s *session, sender *testimages.Sender, h *plan.History, night *api.Night) error {
+	isCompared := func(n *api.Night) bool {
+		isRival := func(c api.NightComparison) bool { return n.Model != nil && c.Against == n.Model.Name }
+		return n == night || slices.ContainsFunc(night.Comparisons, isRival)
+	}
+	byModel := map[string]*testset.DetectorErrors{}
+	for _, n := range lists.Filter(h.Standing.Nights, isCompared) {
+		var stored storedDetections
+		if err := s.results.ReadDetections(n.Day, &stored); err != nil {
+			return err
+		}
+		if stored.Errors != nil && stored.Edition == h.Terms.TestVersion {
+			byModel[n.Model.Name] = stored.Errors
+		}
+	}
+	own := byModel[night.Model.Name]
+	if own == nil {
+		return nil
+	}
+
+	truth, err := groundtruth.OpenBoxes(s.ws.Script.GroundTruthOf(sender.Set), s.ws.Reading(sender.Set))
+	if err != nil {
+		return err
+	}
+	examples := lists.Tabulate(len(truth.Examples), func(i int) testimages.Example {
+		name := filepath.Clean(truth.Path(i))
+		return testimages.Example{Name: name, IsFailed: own.Wrong[testset.Key(name)].Count() > 0}
+	})
+
+	// The images that tonight's model has lost come first.
+	lists.SortByDescending(examples, func(e testimages.Example) int {
+		key := testset.Key(e.Name)
+		counts := lists.Map(lists.SortedValues(byModel), func(m *testset.DetectorErrors) int { return m.Wrong[key].Count() })
+		return own.Wrong[key].Count() - slices.Min(counts)
+	})
+	if err := sender.Send(ctx, examples); err != nil {
+		return err
+	}
+	return sender.SendErrors(ctx, byModel)
+}
+
+// listErrors returns the mistakes of a detector from a score on. names has the file of each image in {images}.
+func listErrors(names []string, images []detection.Image, threshold float64, on fixedImages) *testset.DetectorErrors {
+	all := &testset.DetectorErrors{Threshold: threshold, Images: len(images), Wrong: map[string]testset.ImageErrors{}}
+	boxes := 0
+	for i, image := range images {
+		mistakes := errorsIn(image, threshold)
+		if mistakes.Count() == 0 {
+			continue
+		}
+
+		boxes += len(mistakes.Objects) + len(mistakes.Found)
+		size, err := sizeOf(filepath.Join(on.Path, names[i]))
+		mistakes.Width = size.X
+		mistakes.Height = size.Y
+		if err != nil || boxes > maxErrorBoxes {
+			mistakes = testset.ImageErrors{Missed: mistakes.Missed, False: mistakes.False}
+		}
+		all.Wrong[testset.Key(filepath.Clean(on.Original(names[i])))] = mistakes
+	}
+	return all
+}
+
+// errorsIn matches the boxes of an image, as the mAP50 does. It leaves out crowds and the boxes within them.
+func errorsIn(image detection.Image, threshold float64) (mistakes testset.ImageErrors) {
+	spellings := map[string]string{}
+	spell := func(class string) string {
+		key := evidence.ClassKey(class)
+		spellings[key] = cmp.Or(spellings[key], class)
+		return spellings[key]
+	}
+	objects := lists.Map(image.Objects, func(o annotation.Object) annotation.Object {
+		return annotation.Object{Class: spell(o.Class), Box: o.Box, Crowd: o.Crowd}
+	})
+	found := detection.Ranked(lists.Filter(image.Found, func(d detection.Detection) bool { return d.Score >= threshold }))
+	for i := range found {
+		found[i].Class = spell(found[i].Class)
+	}
+
+	matches := detection.Match(found, objects, detection.MinOverlap)
+	for i, d := range found {
+		if matches[i] == detection.False {
+			mistakes.False++
+		}
+		if matches[i] != detection.InCrowd {
+			mistakes.Found = append(mistakes.Found, storedBox(d.Class, d.Box, d.Score))
+		}
+	}
+	for i, o := range objects {
+		if !o.Crowd && !slices.Contains(matches, i) {
+			mistakes.Missed++
+		}
+		if !o.Crowd {
+			mistakes.Objects = append(mistakes.Objects, storedBox(o.Class, o.Box, 0))
+		}
+	}
+	return mistakes
+}
+
+func storedBox(class string, b annotation.Box, score float64) api.PredictedBox {
+	return api.PredictedBox{Class: class, Box: [4]float64{b.X, b.Y, b.Width, b.Height}, Score: score}
+}
