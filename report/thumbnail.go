@@ -12,8 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/image/draw"
-
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
@@ -142,18 +140,6 @@ func decodeImageUpTo(members []loop.Member, maxPixels int64) (image.Image, loop.
 		return img, m, nil
 	}
 	return nil, loop.Member{}, nil
-}
-
-// shrink scales an image down to at most size pixels per side. A smaller image is unchanged.
-func shrink(img image.Image, size int) image.Image {
-	bounds := img.Bounds()
-	longer := max(bounds.Dx(), bounds.Dy())
-	if longer <= size {
-		return img
-	}
-	out := image.NewRGBA(image.Rect(0, 0, max(1, bounds.Dx()*size/longer), max(1, bounds.Dy()*size/longer)))
-	draw.CatmullRom.Scale(out, out.Bounds(), img, bounds, draw.Src, nil)
-	return out
 }
 
 // pngDataURI encodes a PNG as a data URI.

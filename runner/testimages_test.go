@@ -24,7 +24,7 @@ func chooseTestImages(t *testing.T, sources []string, budget int, examples ...te
 
 func TestOnlyACertainImageOfTheEvaluationDataIsSentC53(t *testing.T) {
 	foldertest.EnterEmptyProject(t)
-	writeFiles(t, ".", map[string]string{
+	for name, content := range map[string]string{
 		"val/nut/1.jpg":       photograph(),
 		"val/nut/2.jpg":       photograph(),
 		"val/nut/3.jpg":       photograph(),
@@ -35,7 +35,9 @@ func TestOnlyACertainImageOfTheEvaluationDataIsSentC53(t *testing.T) {
 		"test/bolt/4.jpg":     photograph(),
 		"other/nut/1.jpg":     photograph() + "more",
 		"private/face.jpg":    photograph(),
-	})
+	} {
+		foldertest.AppendTo(t, name, content)
+	}
 
 	for example, isSent := range map[testimages.Example]bool{
 		{Name: "val/nut/2.jpg"}:              true,
@@ -68,7 +70,7 @@ func TestOfALargeTestSetOnlyTheFirstFailuresAreSent(t *testing.T) {
 		{Name: "test/bolt/a.jpg", IsFailed: true},
 	}
 	for _, example := range examples {
-		writeFiles(t, ".", map[string]string{example.Name: photograph()})
+		foldertest.AppendTo(t, example.Name, photograph())
 	}
 
 	for fitting, want := range map[int][]string{

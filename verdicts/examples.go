@@ -46,6 +46,8 @@ type Example struct {
 	ModelLine, EvalSet string
 	// Digest is empty if Hone does not have the example's files.
 	Digest string
+	// HasSample is set if the outcomes name a sample, which Hone may no longer have.
+	HasSample bool
 	// Levels are those of the factors, in the space's order. An unknown level is empty.
 	Levels []string
 	// Value is what the examples are sorted by, or nil.

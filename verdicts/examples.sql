@@ -109,6 +109,7 @@ WITH examples AS MATERIALIZED (
 SELECT
 	example AS name,
 	if(_digest IS NULL, NULL, sample) AS digest,
+	sample IS NOT NULL AS has_sample,
 	uri,
 	model_line,
 	eval_set,

@@ -45,10 +45,11 @@ func candidatesOf(e *Example, subject string) []candidate {
 	return append(all, candidate{dataset, e.Name, version}, candidate{dataset, stem, version})
 }
 
-// FindSamples sets the digests that some examples lack, if the space has their samples. It needs each example's Name,
-// ModelLine and EvalSet.
+// FindSamples sets the digests of the examples whose outcomes name no sample, if the space has their files. It needs
+// each example's Name, ModelLine and EvalSet.
 func (s *Source) FindSamples(ctx context.Context, examples []Example) error {
-	unknown := lists.Filter(lists.Indices(len(examples)), func(i int) bool { return examples[i].Digest == "" })
+	hasOnlyName := func(i int) bool { return examples[i].Digest == "" && !examples[i].HasSample }
+	unknown := lists.Filter(lists.Indices(len(examples)), hasOnlyName)
 	if len(unknown) == 0 {
 		return nil
 	}

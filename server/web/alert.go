@@ -60,6 +60,7 @@ func loadAlert(r *request) (page, error) {
 // failingExample is a row of the query alert_examples. Digest is empty if Hone does not have the example's files.
 type failingExample struct {
 	Name, URI, Digest, EvalSet string
+	HasSample                  bool
 	verdicts.Cell
 }
 
@@ -81,6 +82,7 @@ func (r *request) failingExamples(ctx context.Context, a *api.Alert) (v examples
 				ModelLine: a.ModelLine,
 				EvalSet:   e.EvalSet,
 				Digest:    e.Digest,
+				HasSample: e.HasSample,
 				Answer:    verdicts.Answer{Cell: e.Cell},
 			}
 		})

@@ -11,6 +11,7 @@ SELECT
 	example AS name,
 	uri,
 	if(_prefix IN (FROM stored), sample, NULL) AS digest,
+	sample IS NOT NULL AS has_sample,
 	-- The query need not have these columns.
 	to_json(listed)->>'eval_set' AS eval_set,
 	to_json(listed)->>'label' AS label,

@@ -53,6 +53,7 @@
 //
 // The pages of examples have no routes of their own: package verdicts builds their queries, which run with the
 // visitor's role. Their first paint waits for the grid, and [cachedCurrent] keeps an erased example out of it.
+// [hone/verdicts.Source.FindSamples] finds the image of an outcome that has only a name.
 //
 // # Failures
 //

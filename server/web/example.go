@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"strconv"
 
 	"hone/api"
@@ -20,21 +21,13 @@ type exampleView struct {
 	// Source is the dataset that it was imported into, or the campaign that generated it.
 	Source link
 	// Lineage is the URL of a generated sample's page in its campaign, and is empty for an imported one.
-	Lineage  string
-	Outcomes deferred[[]exampleOutcome]
-	// MissedBy is the model version whose missed objects the image marks, if any.
-	MissedBy string
+	Lineage string
+	Results deferred[[]exampleResult]
+	// MarkedFor is the model version whose errors the image marks, if any.
+	MarkedFor string
 }
 
-// exampleOutcome is a model version's result on an example.
-type exampleOutcome struct {
-	modelAccuracy
-	Answer []string
-	// MissedURL marks the objects that it missed, if there are any to draw.
-	MissedURL string
-}
-
-// sampleRow is the row of the query latest_sample. An imported sample has its dataset as Campaign, and the dataset's
+// sampleRow is a row of the query latest_samples. An imported sample has its dataset as Campaign, and the dataset's
 // version as Round.
 type sampleRow struct {
 	Campaign string
@@ -46,8 +39,9 @@ type sampleRow struct {
 	Values []any
 }
 
-// maxExampleOutcomes bounds the model versions on an example's page.
-const maxExampleOutcomes = 40
+func exampleURL(space, digest string) string {
+	return "/examples/" + url.PathEscape(space) + "/" + digest
+}
 
 // loadExample loads the page of the sample that the path names by its space and digest.
 func loadExample(r *request) (page, error) {
@@ -60,13 +54,12 @@ func loadExample(r *request) (page, error) {
 		return page{}, err
 	}
 
-	// Find the sample's row. The cache's keys include the type of the result, so the queries below share this key.
 	key := []any{tables.Schema, tables.Space.Version, digest}
 	found, err := cachedCurrent(r.Context(), r, key, func(ctx context.Context) ([]sampleRow, error) {
 		values := lists.Map(tables.Space.Factors, func(f loop.Factor) string {
 			return api.SQLName(f.Name) + "::VARCHAR"
 		})
-		query := queries.Text("latest_sample", tables.Schema, digest, humanize.List(values))
+		query := queries.Text("latest_samples", tables.Schema, digest, humanize.List(values))
 		return verdicts.Rows[sampleRow](ctx, &tables, query)
 	})
 	if err != nil {
@@ -107,62 +100,52 @@ func loadExample(r *request) (page, error) {
 		}
 	}
 
-	loadCondition := func(ctx context.Context) (string, error) {
-		return cachedCurrent(ctx, r, key, func(ctx context.Context) (string, error) { return tables.OutcomesOn(ctx, digest) })
-	}
-
-	// If the URL names a model, mark the objects that it missed in the image.
-	loadAnswers := func(ctx context.Context) (map[string]verdicts.Answer, error) {
-		where, err := loadCondition(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return tables.AnswersOn(ctx, where)
-	}
-	hasObjects := len(v.Sample.Preview.Objects) > 0
-	if model := r.query("model"); model != "" && hasObjects {
-		answers, err := cachedCurrent(r.Context(), r, key, loadAnswers)
-		if err != nil {
-			return page{}, err
-		}
-
-		// Picture is the image's URL, which stays the same if there is nothing to mark, or too much.
-		marked := withMissed(v.Sample.Picture, answers[model])
-		if marked != v.Sample.Picture {
-			v.MissedBy = model
-			v.Sample.Picture = marked
-			v.Sample.Preview.Objects = nil // the colours of their legend no longer apply
-		}
-	}
-
-	// List every model's result on the example.
-	loader := r.deferredLoader()
-	v.Outcomes.load(loader, func(ctx context.Context) ([]exampleOutcome, error) {
-		all, err := cachedCurrent(ctx, r, key, func(ctx context.Context) ([]verdicts.Accuracy, error) {
-			where, err := loadCondition(ctx)
-			if err != nil {
-				return nil, err
-			}
-			return tables.Accuracies(ctx, where, maxExampleOutcomes)
-		})
-		if err != nil {
-			return nil, err
-		}
-
-		answers, err := cachedCurrent(ctx, r, key, loadAnswers)
-		return lists.Map(withLinks(all), func(a modelAccuracy) exampleOutcome {
-			outcome := exampleOutcome{modelAccuracy: a, Answer: answerLines(answers[a.Model])}
-			if hasObjects && len(answers[a.Model].Missed) > 0 {
-				outcome.MissedURL = r.with("model", a.Model)
-			}
-			return outcome
-		}), err
-	})
-	loader.wait()
+	isImported := func(row sampleRow) bool { return row.Example != nil }
+	v.addResults(&resultSearch{r: r, tables: &tables, digest: digest, rows: lists.Filter(found, isImported)})
 	return page{
 		Title:   name,
 		JSON:    "/v1/samples/" + digest.String() + "/why",
 		Command: command("sample", "why", digest.String()),
 		Data:    v,
 	}, nil
+}
+
+// addResults lists every model's result. If the URL names a model, it marks that model's errors in the image.
+func (v *exampleView) addResults(search *resultSearch) {
+	r := search.r
+	marked := r.query("model")
+	timeout := firstPaintTimeout
+	if marked != "" { // the image depends on the results
+		timeout = requestTimeout
+	}
+	loader := r.patientLoader(timeout)
+	v.Results.load(loader, search.all)
+	loader.wait()
+	if v.Results.Value == nil || v.Sample.Picture == "" {
+		return
+	}
+
+	hasObjects := len(v.Sample.Preview.Objects) > 0
+	plain := v.Sample.Picture
+	for i := range *v.Results.Value {
+		result := &(*v.Results.Value)[i]
+		picture := plain
+		if hasObjects {
+			picture = withMissed(plain, result.missed)
+		}
+		if result.overlay != "" && !v.Sample.Display.NoLabels {
+			picture = plain + "&labels=off" // the overlay has the true boxes
+		}
+		if picture == plain && result.overlay == "" {
+			continue
+		}
+
+		result.MarkedURL = r.with("model", result.Model)
+		if result.Model == marked {
+			v.MarkedFor = marked
+			v.Sample.Picture = picture
+			v.Sample.Overlay = result.overlay
+			v.Sample.Preview.Objects = nil // the colours of their legend no longer apply
+		}
+	}
 }

@@ -1,5 +1,5 @@
--- name: latest_sample(schema, digest, values)
--- The latest sample with a digest. The condition on _digest lets DuckDB compare numbers first. See sampleRow.
+-- name: latest_samples(schema, digest, values)
+-- The latest samples with a digest. The condition on _digest lets DuckDB compare numbers first. See sampleRow.
 -- example: digest = 'sha256:0123456789abcdef'
 -- example: values = weather::VARCHAR, size::VARCHAR
 SELECT
@@ -11,4 +11,4 @@ SELECT
 FROM "$schema".samples
 WHERE _digest = ('0x' || $digest[8:23])::UBIGINT AND digest = $digest
 ORDER BY _sequence DESC, _row
-LIMIT 1
+LIMIT 10

@@ -34,9 +34,8 @@ type examplesView struct {
 	Pager   pager
 	// Query is the SQL that listed the examples, if any.
 	Query string
-	// WithoutFiles is true if some outcomes on the page name an example that Hone does not have.
-	WithoutFiles bool
-	Space        string
+	// Missing is nil unless some outcomes on the page name an example that Hone does not have.
+	Missing *missingFiles
 	// Cell is the label and prediction that the examples are filtered by, and AllURL removes that filter, if any.
 	Cell   verdicts.Cell
 	AllURL string
@@ -108,7 +107,6 @@ func (r *request) examples(
 	v.Counts = found.Counts
 	v.Query = found.Query
 	v.Pager = r.pager(listing.Limit, found.Counts[listing.Result])
-	v.Space = space.Name
 	if listing.Cell != (verdicts.Cell{}) {
 		v.Cell = listing.Cell
 		v.AllURL = r.with("label", "", "prediction", "")
@@ -149,18 +147,20 @@ func (v *examplesView) draw(
 		t := &tiles[i]
 		if example.Digest == "" {
 			t.Text = strings.TrimSpace(example.Name + "\n" + example.URI)
-			v.WithoutFiles = v.WithoutFiles || example.Outcomes > 0
+			if v.Missing == nil && example.ModelLine != "" {
+				v.Missing = r.explainMissing(ctx, space.Name, example)
+			}
 		} else {
 			*t = fileTiles[0]
 			fileTiles = fileTiles[1:]
-			t.URL = r.withParameters("/examples/"+url.PathEscape(space.Name)+"/"+example.Digest, displayParameters...)
+			t.URL = r.withParameters(exampleURL(space.Name, example.Digest), displayParameters...)
 		}
 
 		t.Sample = fmt.Sprint(example.Name, "-", i)
 		t.Caption = cmp.Or(caption(space, example.Levels), example.Name)
 		t.Result = resultBadge(example, hasControl)
 		t.Name = example.Name
-		v.addAnswer(t, example.Answer, r.PathValue("model"))
+		v.addAnswer(t, example.Answer, cmp.Or(r.PathValue("model"), r.query("model")))
 		if example.Value != nil {
 			sortKey := strings.TrimPrefix(strings.TrimPrefix(sort, "-"), "gate:")
 			t.Note = fmt.Sprintf("%s %.3g", sortKey, *example.Value)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
 	"time"
 
@@ -129,7 +128,7 @@ func (g *glimpse) load(r *request, loader *deferredLoader, space, version string
 		for i := range out.Tiles {
 			out.Tiles[i].Sample = fmt.Sprint(i + 1)
 			out.Tiles[i].Name = rows[i].Example
-			out.Tiles[i].URL = "/examples/" + url.PathEscape(space) + "/" + rows[i].Digest.String()
+			out.Tiles[i].URL = exampleURL(space, rows[i].Digest.String())
 		}
 		return out, err
 	})

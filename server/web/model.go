@@ -35,6 +35,8 @@ type modelView struct {
 	Examples   examplesView
 	Summary    deferred[modelSummary]
 	Confusion  deferred[confusionView]
+	// Errors, if set, replace the obstacle.
+	Errors *detectorErrors
 	// Classes is the table of results by class. It is empty if the model has none.
 	Classes deferred[report.ClassTable]
 
@@ -222,6 +224,10 @@ func loadModel(r *request) (page, error) {
 		v.Obstacle = onlySummaries
 	}
 	if v.Obstacle != "" {
+		v.Errors, err = v.detectorErrors(ctx)
+		if err != nil {
+			return page{}, err
+		}
 		loader := r.deferredLoader()
 		v.Classes.load(loader, v.classes)
 		loader.wait()
@@ -381,7 +387,8 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		query["result"] = []string{result}
 		row.URL = modelURL(v.Name, query)
 		if v.Campaign != "" {
-			row.Beside = withWhere(campaignURL(v.Campaign)+"/slice", query["where"])
+			row.Beside = withQuery(campaignURL(v.Campaign)+"/slice",
+				url.Values{"where": query["where"], "model": {v.Name}, "set": query["set"]})
 		}
 		out.Slices = append(out.Slices, row)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"html/template"
 	"net/url"
 	"strconv"
 
@@ -24,6 +25,8 @@ type shownSample struct {
 	Preview api.SamplePreview
 	// Picture is the URL of its image.
 	Picture string
+	// Overlay, if set, has a model's boxes beside the true ones.
+	Overlay template.HTML
 	// Clips has the URLs of its clips, by file.
 	Clips   map[string]string
 	Small   bool

@@ -51,7 +51,7 @@ type gallery struct {
 	ID       string
 	Tiles    []tile
 	Matching int64  // the number of samples on all pages
-	Next     string // the next page's parameter "after", or ""; for real failures, the URL of all of them
+	Next     string // the next page's parameter "after", or ""
 	// Image describes the first sample's image. It is nil if the samples are shown as text.
 	Image *api.PreviewImage
 	// Labelled says whether the first sample has objects to draw.

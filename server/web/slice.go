@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"strconv"
@@ -24,8 +25,9 @@ type sliceView struct {
 	// Gates has the gates' pass rates in the slice, and Overall those in the whole campaign.
 	Gates   deferred[api.PassRates]
 	Overall deferred[api.PassRates]
-	// Columns show real failures beside the samples of the first and of the latest round.
-	Columns []*sliceColumn
+	// Failures stand beside Columns, which have the samples of the first and of the latest round.
+	Failures deferred[realFailures]
+	Columns  []*sliceColumn
 }
 
 type sliceColumn struct {
@@ -92,14 +94,7 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 	})
 
 	// Load the columns of images: real failures, the first round, and the latest round.
-	v.Columns = []*sliceColumn{{
-		Title: "Real failures",
-		Empty: emptyState{
-			Title: "No real failures",
-			Text:  "The newest model has no outcomes on real examples of this slice, or none of them failed.",
-		},
-	}}
-	v.Columns[0].Gallery.load(loader, f.realFailures)
+	v.Failures.load(loader, f.realFailures)
 	v.addRound(loader, 1)
 	if f.Round > 1 {
 		v.addRound(loader, f.Round)
@@ -156,23 +151,38 @@ func (v *sliceView) addRound(loader *deferredLoader, round int) {
 	v.Columns = append(v.Columns, c)
 }
 
-// realFailures loads the real examples of the request's slice on which a model fails. The model is the campaign's
-// newest with outcomes on real examples. It tries the campaign's evaluation set, and then each of the model's sets,
-// until one has real examples of the slice.
-func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
-	curves, err := f.r.API.Accuracy(ctx, f.Name, f.r.accuracyOptions())
-	if err != nil || curves.Model == "" {
-		return g, err
+// realFailures are some real examples of a slice on which a model fails.
+type realFailures struct {
+	examplesView
+	// Model is empty if no model has outcomes. Sets are those with real examples of the slice: the one that has the
+	// failures, or else all that were searched.
+	Model string
+	Sets  []string
+	// URL leads to all failures.
+	URL string
+}
+
+// realFailures takes the model and the set from the request's URL. The default is the campaign's newest model with
+// outcomes on real examples, and the first of its sets that has failures in the slice.
+func (f *campaignFrame) realFailures(ctx context.Context) (out realFailures, _ error) {
+	out.Model = f.r.query("model")
+	chosen := f.r.query("set")
+	sets := []string{chosen}
+	if out.Model == "" {
+		curves, err := f.r.API.Accuracy(ctx, f.Name, f.r.accuracyOptions())
+		if err != nil || curves.Model == "" {
+			return out, err
+		}
+		out.Model = curves.Model
+		sets[0] = cmp.Or(chosen, curves.Exam)
 	}
 
 	// The model's sets are known only once it has been opened, so the list grows in the first iteration.
-	sets := []string{curves.Exam}
 	for i := 0; i < min(len(sets), maxRealSets); i++ {
-		model, err := f.r.openModels(ctx, curves.Model, "", sets[i])
+		model, err := f.r.openModels(ctx, out.Model, "", sets[i])
 		if err != nil {
-			return g, err
+			return out, err
 		}
-
 		if i == 0 {
 			sets = append(sets, model.allSets...)
 		}
@@ -180,25 +190,23 @@ func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
 			continue
 		}
 
-		found, err := model.examples(ctx, &verdicts.Listing{
-			Result: "wrong",
-			Real:   true,
-			Sort:   "-loss",
-			Limit:  sliceSamples,
-		})
-		g = found.Gallery
-		if err != nil || found.Counts[anyResult] > 0 {
-			g.ID = "-real"
-			g.Next = modelURL(model.Name, url.Values{
-				"set":    {model.shownSet.Name},
-				"where":  f.r.where(),
-				"result": {"wrong"},
-			})
-			return g, err
+		found, err := model.examples(ctx, &verdicts.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples})
+		if err != nil {
+			return out, err
 		}
-	}
+		if found.Counts[anyResult] == 0 {
+			continue
+		}
 
-	return g, nil
+		set := model.shownSet.Name
+		if found.Counts["wrong"] > 0 || (i == 0 && chosen != "") {
+			found.Gallery.ID = "-real"
+			all := modelURL(out.Model, url.Values{"set": {set}, "where": f.r.where(), "result": {"wrong"}})
+			return realFailures{examplesView: found, Model: out.Model, Sets: []string{set}, URL: all}, nil
+		}
+		out.Sets = lists.AppendUnique(out.Sets, set)
+	}
+	return out, nil
 }
 
 // within reports whether inner has all conditions of outer.

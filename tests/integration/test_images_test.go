@@ -101,13 +101,15 @@ func TestThePagesShowTheImagesOfEachEditionOfTheFixedSetC53(t *testing.T) {
 	if refused.Model.Labels != 0 || strings.Contains(fmt.Sprint(refused.Model.TrainedOn), "test-images") {
 		t.Errorf("the model was trained on test images: %+v", refused.Model)
 	}
+	beside := regexp.MustCompile(`campaigns/[^"]*/slice[^"]*`).FindString(p.webPage(lost))
+	t.Log(beside)
 	before := p.imagesOn(lost)
 	name := lists.SortedKeys(before)[0]
 	requireOutput(t, p.webPage("/examples/c-nightly/"+before[name]), "c-nightly@2025-03-01", "c-nightly@2025-03-02", "predicted b")
 
 	// An erased image is gone, and no night sends it again.
 	p.hone(cmdutil.ExitOK, "sample", "erase", before[name], "--reason", "asked", "--yes")
-	_, stderr := p.hone(cmdutil.ExitFailure, "night", "--date", dayOfNight(3))
+	_, stderr := p.hone(cmdutil.ExitConflict, "night", "--date", dayOfNight(3))
 	requireOutput(t, stderr, "the server has erased", name)
 	delete(before, name)
 
@@ -168,14 +170,15 @@ func TestARunsTestImagesAreShownUntilItsExperimentIsDeleted(t *testing.T) {
 	}
 }
 
-func TestAnOwnersTestImagesArePrivateC53(t *testing.T) {
+func TestAPrivateSpaceHidesItsTestImagesC53(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
 	g := newGuarded(t)
 	ann := g.token("ann", api.RoleTuner, "vision")
 	bob := g.token("bob", api.RoleTuner, "speech")
 	p := newNightProject(t, "keep: 2")
-	p.environment = []string{"HONE_TOKEN=" + ann}
+	writeProjectFile(t, p.dir, "space.yaml", "{name: s, owner: vision, visibility: private, factors: [{name: kind, levels: [a, b]}]}")
+	p.environment = []string{"HONE_TOKEN=" + g.token("cron", api.RoleOperator)} // its own worker may generate
 	p.server = g.client.Servers.Turn()[0]
 
 	p.play(1, "sound", api.NightPromoted, "sound")
@@ -184,4 +187,68 @@ func TestAnOwnersTestImagesArePrivateC53(t *testing.T) {
 	g.wants(200, ann, "GET /v1/samples/"+shown[1]+"/thumbnail", "")
 	g.wants(404, bob, "GET /v1/samples/"+shown[1]+"/thumbnail", "")
 	g.wants(404, bob, "GET /v1/datasets/c-nightly.held-out.1.test-images", "")
+}
+
+func TestADetectorsPageShowsThePhotographsThatItHasLost(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	p := newDetectorProject(t, "yolo")
+	client := p.onSharedServer()
+	p.photograph("camera/"+dayOfNight(1), 20, false)
+	p.play(1, "first", api.NightPromoted, "first")
+
+	p.play(2, "blind", api.NightRefused, "first")
+
+	const refused = "/models/c-nightly@2025-03-02"
+	p.requireOwnImages(refused, 30)
+	requireOutput(t, p.webPage(refused), "In 30 of them, it makes more errors than c-nightly@2025-03-01", "1 missed · 0 false", `class="missed"`)
+	requireOutput(t, p.webPage("/models/c-nightly@2025-03-01"), "in 0 of 30 photographs")
+	example := "/examples/c-nightly/" + p.imagesOn(refused)["test/images/7.png"]
+	requireOutput(t, p.webPage(example+"?model=c-nightly@2025-03-02"), `class="missed"`, "c-nightly@2025-03-01", ">right<")
+
+	// A queued photograph shows its prediction only once it has an answer.
+	queue, err := client.LabelQueue(t.Context(), "c-nightly", "c-nightly-photographs", false)
+	noError(t, err)
+	asked := queue.Examples[0].Example
+	name, _, _ := strings.Cut(asked, "@")
+	example = "/examples/c-nightly/" + p.imagesOn("/datasets/c-nightly-photographs/1")[name]
+	requireOutput(t, p.webPage(example), "No model was evaluated on it")
+	_, err = client.RecordLabels(t.Context(), "c-nightly", api.Labels{Labels: []api.Label{{Example: asked, None: true}}, Author: "ada"})
+	noError(t, err)
+	requireOutput(t, p.webPage(example+"?model=c-nightly@2025-03-01"), "0 missed · 1 false", `class="false"`)
+}
+
+func TestAnOutcomesNameFindsItsImageOnlyInTheDatasetThatItLeadsTo(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	p := newNightProject(t, "keep: 2")
+	client := p.onSharedServer()
+	p.photograph("photos", 2, false)
+	p.hone(cmdutil.ExitOK, "space", "put", "space.yaml")
+	p.hone(cmdutil.ExitOK, "import", "photos", "--space", "s", "--name", "camera")
+	stored := p.imagesOn("/datasets/camera/1")
+	post := func(set, example string) (page string) {
+		options := api.OutcomesOptions{Space: "s", Model: "m@1", EvalSet: set}
+		_, err := client.PostOutcomes(t.Context(), options, strings.NewReader(fmt.Sprintf(`{"example": %q, "correct": false}`, example)))
+		noError(t, err)
+		return "/models/m@1?set=" + set
+	}
+
+	randomLabel := ".hone/night/hone-random-labelled/2025-03-01_hone-random-" + strings.TrimPrefix(stored["1"], "sha256:")[:16] + ".png"
+	for set, example := range map[string]string{"queued": "1@camera@1", "random-labels@3": randomLabel} {
+		if got := p.imagesOn(post(set, example))[example]; got != stored["1"] {
+			t.Errorf("%s has the image %q, want %s", example, got, stored["1"])
+		}
+	}
+	requireOutput(t, p.webPage("/examples/s/"+stored["1"]), "set=queued", "set=random-labels")
+	requireOutput(t, p.webPage(post("expired", "1@camera@2")), "They have expired")
+
+	// The page's advice supplies the images of another set, whose names are those of the first.
+	field := post("field", "1.png")
+	requireOutput(t, p.webPage(field), "hone import FOLDER --space s --name field")
+	p.photograph("others", 2, false)
+	p.hone(cmdutil.ExitOK, "import", "others", "--space", "s", "--name", "field")
+	if got := p.imagesOn(field)["1.png"]; got == "" || got == stored["1"] {
+		t.Errorf("the example has the image %q", got)
+	}
 }

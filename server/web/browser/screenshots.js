@@ -248,7 +248,7 @@ function verdictWithSamples(page) {
 
 // sliceWithSamples hides the failed examples, because simulated outcomes have no images.
 async function sliceWithSamples(page) {
-  await page.addStyleTag({ content: "#column-0 { display: none; }" });
+  await page.addStyleTag({ content: "#real-failures { display: none; }" });
   return endBelow(page, "#beside");
 }
 
