@@ -49,6 +49,9 @@ type errorTile struct {
 	digest loop.Digest
 }
 
+// File returns the last part of the image's name.
+func (t errorTile) File() string { return t.Name[strings.LastIndex(t.Name, "/")+1:] }
+
 // IsSmall reports whether the image is best enlarged without smoothing.
 func (t errorTile) IsSmall() bool { return t.Width > 0 && max(t.Width, t.Height) <= pixelatedSize }
 

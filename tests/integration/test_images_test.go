@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"html"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -101,8 +102,6 @@ func TestThePagesShowTheImagesOfEachEditionOfTheFixedSetC53(t *testing.T) {
 	if refused.Model.Labels != 0 || strings.Contains(fmt.Sprint(refused.Model.TrainedOn), "test-images") {
 		t.Errorf("the model was trained on test images: %+v", refused.Model)
 	}
-	beside := regexp.MustCompile(`campaigns/[^"]*/slice[^"]*`).FindString(p.webPage(lost))
-	t.Log(beside)
 	before := p.imagesOn(lost)
 	name := lists.SortedKeys(before)[0]
 	requireOutput(t, p.webPage("/examples/c-nightly/"+before[name]), "c-nightly@2025-03-01", "c-nightly@2025-03-02", "predicted b")
@@ -121,6 +120,10 @@ func TestThePagesShowTheImagesOfEachEditionOfTheFixedSetC53(t *testing.T) {
 	if after := p.imagesOn(lost); fmt.Sprint(after) != fmt.Sprint(before) {
 		t.Errorf("the first edition had the images\n%v\nand now has\n%v", before, after)
 	}
+
+	// A slice keeps the model and the set from which the user has come, although a newer model has no failures.
+	beside := html.UnescapeString(regexp.MustCompile(`/campaigns/[^"]*/slice[^"]*`).FindString(p.webPage(lost)))
+	requireOutput(t, p.webPage(beside), "Of c-nightly@2025-03-02 on held-out@1", `alt="Sample test/`)
 }
 
 func TestANightThatCannotSendItsTestImagesOnlyWarnsC53(t *testing.T) {
@@ -228,10 +231,11 @@ func TestAnOutcomesNameFindsItsImageOnlyInTheDatasetThatItLeadsTo(t *testing.T) 
 	p.hone(cmdutil.ExitOK, "import", "photos", "--space", "s", "--name", "camera")
 	stored := p.imagesOn("/datasets/camera/1")
 	post := func(set, example string) (page string) {
-		options := api.OutcomesOptions{Space: "s", Model: "m@1", EvalSet: set}
+		model := "m@" + strings.ReplaceAll(set, "@", "-")
+		options := api.OutcomesOptions{Space: "s", Model: model, EvalSet: set}
 		_, err := client.PostOutcomes(t.Context(), options, strings.NewReader(fmt.Sprintf(`{"example": %q, "correct": false}`, example)))
 		noError(t, err)
-		return "/models/m@1?set=" + set
+		return "/models/" + model
 	}
 
 	randomLabel := ".hone/night/hone-random-labelled/2025-03-01_hone-random-" + strings.TrimPrefix(stored["1"], "sha256:")[:16] + ".png"
