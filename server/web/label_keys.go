@@ -1,10 +1,12 @@
 package web
 
 import (
+	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
+
+	"hone/internal/lists"
 )
 
 const (
@@ -23,7 +25,8 @@ type labelKeys struct {
 	OffersSearch bool
 }
 
-// newLabelKeys assigns the keys. A key that is the name of a class, in either case, records that class or nothing.
+// newLabelKeys assigns the keys. A key that is the name or the number of a class, in either case, records that class or
+// nothing.
 func newLabelKeys(classes []string) labelKeys {
 	keys := labelKeys{Classes: make([]string, len(classes))}
 	isTaken := map[string]bool{}
@@ -37,27 +40,28 @@ func newLabelKeys(classes []string) labelKeys {
 		return ""
 	}
 
-	// A user who types the class 12 must not record 1 and 2. Beside a class such as 3, the key 4 would mislead.
-	hasLongNumber := slices.ContainsFunc(classes, func(class string) bool { return isNumber(class) && len(class) > 1 })
 	reserveDigits := func() {
-		for take(digitKeys) != "" {
+		for digit := range strings.SplitSeq(digitKeys, "") {
+			isTaken[digit] = true
 		}
 	}
+
+	// A user who types the class 12 must not record 1 and 2. Beside the class 3, the key 4 would mislead.
+	names := shortNames(classes)
+	hasLongNumber := slices.ContainsFunc(names, func(name string) bool { return isNumber(name) && len(name) > 1 })
 	if hasLongNumber {
 		reserveDigits()
 	}
-	for i, class := range classes {
-		first, size := utf8.DecodeRuneInString(class)
-		if size != len(class) || unicode.IsSpace(first) {
+	for i, name := range names {
+		if utf8.RuneCountInString(name) != 1 || strings.TrimSpace(name) == "" {
 			continue
 		}
-		if lower := strings.ToLower(class); !slices.Contains(classes, lower) {
-			keys.Classes[i] = take(lower + class)
-		} else {
-			keys.Classes[i] = take(class)
+		if lower := strings.ToLower(name); !slices.Contains(names, lower) {
+			name = lower
 		}
+		keys.Classes[i] = take(name)
 	}
-	if slices.ContainsFunc(classes, isNumber) {
+	if slices.ContainsFunc(names, isNumber) {
 		reserveDigits()
 	}
 
@@ -75,6 +79,24 @@ func newLabelKeys(classes []string) labelKeys {
 	}
 	keys.OffersSearch = hasLongNumber || len(classes) > maxUnsearchedClasses
 	return keys
+}
+
+var digitRun = regexp.MustCompile(`[0-9]+`)
+
+// shortNames replaces classes such as "grade 0" and "grade 1" by their numbers, if those tell them apart.
+func shortNames(classes []string) []string {
+	names := slices.Clone(classes)
+	var numbers []string
+	for i, class := range classes {
+		if runs := digitRun.FindAllString(class, 2); len(runs) == 1 {
+			names[i] = runs[0]
+			numbers = append(numbers, runs[0])
+		}
+	}
+	if len(numbers) < 2 || len(lists.Set(numbers)) < len(numbers) {
+		return classes
+	}
+	return names
 }
 
 func isNumber(class string) bool { return class != "" && strings.Trim(class, digitKeys) == "" }

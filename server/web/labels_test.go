@@ -22,7 +22,7 @@ func TestAKeyThatNamesAClassRecordsThatClassOrNothing(t *testing.T) {
 		"capitals":         characters("BAJUP"),
 		"both cases":       characters("AaJjuU0123456789n"),
 		"signs":            characters("-+/ä"),
-		"many other words": lists.Tabulate(40, func(i int) string { return fmt.Sprint("class ", i) }),
+		"many other words": lists.Tabulate(40, func(i int) string { return strings.Repeat("x", i+2) }),
 	} {
 		keys := newLabelKeys(classes)
 		controls := []string{keys.None, keys.Next, keys.Undo, keys.Labels, keys.ZoomIn, keys.ZoomOut, keys.Find}
@@ -38,6 +38,20 @@ func TestAKeyThatNamesAClassRecordsThatClassOrNothing(t *testing.T) {
 			if isOwn != hasName || (!isOwn && isNumber(key) && slices.ContainsFunc(classes, isNumber)) {
 				t.Errorf("%s: the class %q has the key %q", name, class, key)
 			}
+		}
+	}
+}
+
+func TestANumberedClassHasItsNumberAsItsKey(t *testing.T) {
+	for classes, want := range map[string]string{
+		"grade 0,grade 1,other": "0,1,a",
+		"M4,M3":                 "4,3",
+		"M8,M10":                "a,c",
+		"nut 2,bolt 2":          "1,2",
+		"nut,type 7":            "1,2",
+	} {
+		if got := strings.Join(newLabelKeys(strings.Split(classes, ",")).Classes, ","); got != want {
+			t.Errorf("%s have the keys %s, want %s", classes, got, want)
 		}
 	}
 }
