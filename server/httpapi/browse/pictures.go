@@ -152,7 +152,7 @@ func (c *routes) renderCached(
 	}
 
 	result, err := render(members)
-	isOversized := err == nil && key.drawing.Size == api.FullSize && sizeOf(result) > maxCacheBytes/8
+	isOversized := err == nil && key.clip == "" && sizeOf(result) > maxCacheBytes/4
 	if err == nil && !isOversized { // it would evict many thumbnails
 		c.pictures.Put(key, result, sizeOf(result))
 	}

@@ -1,6 +1,7 @@
 package labels
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -117,6 +118,7 @@ func (c *comparisonCache) update(l *state.Labelling, positions []int, asksForBox
 
 	all := make([]comparison, len(l.Examples)) // other requests may be reading the stored slice
 	copy(all, c.bySpace[l.Space])
+	var outdated []int
 	for _, position := range positions {
 		example := &l.Examples[position]
 		label := example.Current()
@@ -127,10 +129,13 @@ func (c *comparisonCache) update(l *state.Labelling, positions []int, asksForBox
 
 		inputs := comparisonInputs{len(example.Labels), label.At, example.Prediction != nil, asksForBoxes}
 		if all[position].inputs != inputs {
-			all[position] = compare(example, asksForBoxes)
-			all[position].inputs = inputs
+			all[position] = comparison{inputs: inputs}
+			outdated = append(outdated, position)
 		}
 	}
+	lists.ParallelFor(runtime.GOMAXPROCS(0))(len(outdated), func(i int) {
+		all[outdated[i]].compare(&l.Examples[outdated[i]])
+	})
 
 	if c.bySpace == nil {
 		c.bySpace = map[string][]comparison{}
@@ -140,16 +145,16 @@ func (c *comparisonCache) update(l *state.Labelling, positions []int, asksForBox
 }
 
 // compare takes an answered example. As in a loop's figure, "none of these" is a failure of a classifier.
-func compare(example *state.Example, asksForBoxes bool) (c comparison) {
+func (c *comparison) compare(example *state.Example) {
 	label := example.Current()
-	if !asksForBoxes {
+	if !c.inputs.asksForBoxes {
 		c.classes = []string{label.Class}
 		c.isCompared = example.Prediction != nil && label.Annotation == ""
 		c.isWrong = c.isCompared && (label.None() || label.Class != example.Prediction.Class)
-		return c
+		return
 	}
 
-	item := api.LabelledItem{Label: labelOf(example.Name, label), Prediction: predictionOf(example, asksForBoxes)}
+	item := api.LabelledItem{Label: labelOf(example.Name, label), Prediction: predictionOf(example, true /* boxes */)}
 	boxes := report.MarkBoxes(&item)
 	for _, counts := range boxes.Classes {
 		if counts.True > 0 {
@@ -158,5 +163,4 @@ func compare(example *state.Example, asksForBoxes bool) (c comparison) {
 	}
 	c.isCompared = boxes.IsCompared()
 	c.isWrong = c.isCompared && boxes.Total.Missed+boxes.Total.False > 0
-	return c
 }

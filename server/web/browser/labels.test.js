@@ -40,7 +40,7 @@ describe("labels", () => {
   async function pool(dataset, count, image = png) {
     const rows = Array.from({ length: count }, (_, i) => ({
       example: `${dataset}/part-${i}`,
-      file: file(`${dataset}-${i}.png`, Buffer.concat([image, Buffer.from(crypto.randomUUID())])),
+      file: file(`${dataset}-${i}.${image[0] === 0xff ? "jpg" : "png"}`, Buffer.concat([image, Buffer.from(crypto.randomUUID())])),
     }));
     const table = file(`${dataset}.jsonl`, rows.map((row) => JSON.stringify(row)).join("\n"));
     await cluster.hone("import", table, "--space", "parts", "--name", dataset);
@@ -257,6 +257,14 @@ describe("labels", () => {
     await touch.send("Input.dispatchTouchEvent", { type: "touchStart", touchPoints: fingers(20) });
     await touch.send("Input.dispatchTouchEvent", { type: "touchMove", touchPoints: fingers(80) });
     await until("the pinch has zoomed", async () => Number.parseInt(await zoom(small), 10) > 3 * Number.parseInt(fitted, 10));
+  });
+
+  test("a JPEG is shown as it is stored", async (t) => {
+    const page = await open(t, browser, `${cluster.url}/review`);
+    const jpeg = await page.screenshot({ type: "jpeg" });
+    await page.goto(cluster.url + (await queue("stored", 1, {}, jpeg)));
+    const response = await fetch(await page.locator("#picture").evaluate((image) => image.src));
+    assert.ok(Buffer.from(await response.arrayBuffer()).includes(jpeg));
   });
 
   test("a request without images says how to answer by CSV", async (t) => {
