@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hone/api"
@@ -30,7 +31,7 @@ func TestAClassifiersExamplesAreListedAsOpenAnsweredAndWrong(t *testing.T) {
 			"predictions":{"a":{"model":"m@1","class":"nut"},"Site/B":{"model":"m@1","class":"nut"},
 			"c":{"model":"m@2","class":"nut"},"e":{"model":"m@2","class":"nut"}}}`)
 		for _, row := range []string{`"c","none":true`, `"a","class":"nut"`, `"Site/B","class":"bolt"`, `"d","class":"bolt"`} {
-			time.Sleep(time.Second) // the clock is simulated
+			synctest.Sleep(time.Second)
 			w.Must("POST", labelsPath, labelsBy("ann", `{"example":`+row+`}`))
 		}
 
@@ -109,7 +110,7 @@ func TestCallersReserveDifferentExamples(t *testing.T) {
 		reserve(`{}`, "a", true)
 		reserve(fmt.Sprintf(`{"wanted":%q}`, api.ExampleID("b")), "b", false)
 
-		time.Sleep(5 * time.Minute) // the clock is simulated
+		synctest.Sleep(5 * time.Minute)
 		w.Must("POST", labelsPath, labelsBy("ann", `{"example":"a","class":"nut"}`))
 		reserve(fmt.Sprintf(`{"wanted":%q}`, api.ExampleID("a")), "b", false)
 	})

@@ -55,7 +55,8 @@ func (r *request) labelRequests() (list labelRequests, _ error) {
 		if err != nil {
 			return list, err
 		}
-		rows = append(rows, labelRequestRow{LabelRequest: queue.LabelRequest, URL: target, Answered: queue.Page.Answered})
+		row := labelRequestRow{LabelRequest: queue.LabelRequest, URL: target, Answered: queue.Page.Answered}
+		rows = append(rows, row)
 	}
 
 	lists.SortByDescending(rows, func(row labelRequestRow) string { return row.At })

@@ -185,7 +185,8 @@ func (r *request) listPhotographs(v *labelsView) error {
 	v.Filters = r.filters("label")
 	if v.List != api.LabelsOpen {
 		leading := []option{{Text: "all"}, {Value: noneAnswer, Text: "none of these"}}
-		v.Filters = r.filters("label", newChoice("class", "label", class, lists.Head(v.Classes, maxFilterOptions), leading...))
+		classes := lists.Head(v.Classes, maxFilterOptions)
+		v.Filters = r.filters("label", newChoice("class", "label", class, classes, leading...))
 	}
 	for _, name := range []string{"q", "offset", "last"} {
 		v.Filters.Kept.Del(name)

@@ -50,7 +50,7 @@ func asBMP(t *testing.T, file string) []byte {
 func TestSortedLabelsSurviveWhatPeopleDoToTheFolder(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
-	p := newNightProject(t, "photographs: camera, ask: 1")
+	p := newNightProject(t, "photographs: camera, ask: 2")
 	p.photograph("camera/"+dayOfNight(1), 30, false)
 	originals, _ := filepath.Glob(filepath.Join(p.dir, "camera/*/*"))
 	for _, file := range originals {

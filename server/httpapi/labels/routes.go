@@ -306,7 +306,8 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsR
 	isAnswered := lists.Set(lists.Map(in.Body.Labels, func(label api.Label) string { return label.Example }))
 	for _, example := range lists.SortedKeys(in.Body.Seen) {
 		if !isAnswered[example] {
-			return out, invalid.Errorf("seen", "labels has no example %.80q", example).WithRemedy("use the same names in both")
+			return out, invalid.Errorf("seen", "labels has no example %.80q", example).
+				WithRemedy("use the same names in both")
 		}
 	}
 
