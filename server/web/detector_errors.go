@@ -69,7 +69,7 @@ type storedErrors struct {
 // detectorErrors returns nil unless a night has stored the model's errors on the shown set.
 func (v *modelView) detectorErrors(ctx context.Context) (*detectorErrors, error) {
 	r := v.r
-	if v.selection.Space == nil {
+	if v.OfLoop == nil || v.selection.Space == nil {
 		return nil, nil
 	}
 

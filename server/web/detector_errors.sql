@@ -11,6 +11,6 @@ LIMIT $most
 -- name: keyed_images(schema, dataset, keys)
 -- The test images that have some keys. See testset.Key.
 -- example: keys = ['0123456789abcdef']
-SELECT DISTINCT ON (key) sha256(example)[:16] AS key, example AS name, digest
+SELECT DISTINCT ON (_key) sha256(example)[:16] AS _key, example AS name, digest
 FROM "$schema".samples
-WHERE campaign = $dataset AND list_contains($keys, key)
+WHERE campaign = $dataset AND list_contains($keys, _key)

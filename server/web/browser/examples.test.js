@@ -202,6 +202,18 @@ describe("examples and models", () => {
     assert.equal((await page.goto(`${cluster.url}/examples/odd/${digest}`)).status(), 404);
   });
 
+  test("a slice searches a model's sets for failures, unless the address names one", async (t) => {
+    const rows = (n, correct) => numbers(n).map((i) => ({ example: `photo-${i}`, part: "gear", correct }));
+    await push("twice@1", "easy", rows(40, true));
+    await push("twice@1", "hard", rows(3, false));
+    const slice = "/campaigns/e.hone/slice?where=part=gear&model=twice@1";
+    const page = await visit(t, slice);
+    await page.locator("#real-failures", { hasText: /See all 3.*Of twice@1 on hard/s }).waitFor();
+    await page.goto(`${cluster.url}${slice}&set=easy`);
+    await page.locator("#real-failures", { hasText: /Of twice@1 on easy.*No real failures/s }).waitFor();
+    await audit(page);
+  });
+
   test("examples without files show their names, and an image with several objects appears once", async (t) => {
     const objects = [true, false, false].map((correct, i) => ({ example: markup, object: `${i}`, correct, uri: "javascript:alert(3)" }));
     await push("detector@1", "", [...objects, { example: "clear", correct: true }]);

@@ -37,6 +37,22 @@ describe("history", () => {
     await audit(page);
   });
 
+  test("an alert's examples get their images once their set is imported", async (t) => {
+    const png = Buffer.from("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAAAAAA6fptVAAAACklEQVR4nGNoAAAAggCBd81ytgAAAABJRU5ErkJggg==", "base64");
+    const alert = (await cluster.get("/v1/alerts")).alerts.find((found) => found.rule === "failures");
+    const page = await open(t, browser, `${cluster.url}/alerts/${alert.id}`);
+    await page.getByText("Hone does not have the files").waitFor();
+    await audit(page);
+
+    writeFileSync(join(cluster.dir, "photo.png"), png);
+    for (const night of [1, 2, 3, 4, 5]) {
+      writeFileSync(join(cluster.dir, "field.csv"), `example,file\nn${night}-0,photo.png\n`);
+      await cluster.hone("import", "field.csv", "--space", "lab", "--name", "field");
+    }
+    await page.reload();
+    await page.getByAltText("Sample n5-0").waitFor();
+  });
+
   test("the list of models, a version and a campaign link to the history", async (t) => {
     for (const path of ["/models", "/models/detector@5", "/campaigns/site"]) {
       const page = await open(t, browser, cluster.url + path);
