@@ -30,14 +30,18 @@ Example:
    hone status --server http://127.0.0.1:7070`,
 		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
 			s, err := cmdutil.NewClient(cmd).Status(ctx)
-			return cmdutil.ShowResult(cmd, s, err, func(w io.Writer, s *api.Status) {
+			if err != nil {
+				return err
+			}
+			loops, _ := cmdutil.NewClient(cmd).Loops(ctx) // the status is still worth showing
+
+			return cmdutil.Show(cmd, statusWithLoops{s, loops}, func(w io.Writer) {
 				writeCampaigns := campaigncmd.WriteCampaignTable // the list of problems has the causes of stalls
 				problems, err := cmdutil.NewClient(cmd).Attention(ctx)
-				if err != nil { // the status is still worth showing
+				if err != nil {
 					writeCampaigns = campaigncmd.WriteCampaigns
 				}
 
-				loops, _ := cmdutil.NewClient(cmd).Loops(ctx) // likewise
 				for _, l := range loops {
 					cmdutil.WriteLoop(w, &l, "nightly loop", l.Name)
 					fmt.Fprintln(w)
@@ -45,11 +49,17 @@ Example:
 				}
 
 				baselines := campaigncmd.LoadBaselines(ctx, cmd, s.Campaigns...)
-				writeStatus(w, s, func() { writeCampaigns(w, s.Campaigns, baselines) })
+				writeStatus(w, &s, func() { writeCampaigns(w, s.Campaigns, baselines) })
 				writeAttention(w, problems.Items)
 			})
 		}),
 	}
+}
+
+// statusWithLoops is the result of hone status.
+type statusWithLoops struct {
+	api.Status
+	Loops []api.LoopSummary `json:"loops,omitempty"`
 }
 
 func writeStatus(w io.Writer, s *api.Status, writeCampaigns func()) {

@@ -18,8 +18,8 @@ import (
 
 // walkEvents is the history that the test walks, in order. walkAgreements must all hold after each event.
 var (
-	walkEvents     = slices.Concat(campaignEvents, fleetEvents)
-	walkAgreements = slices.Concat(campaignAgreements, fleetAgreements)
+	walkEvents     = slices.Concat(nightEvents, campaignEvents, fleetEvents)
+	walkAgreements = slices.Concat(nightAgreements, campaignAgreements, fleetAgreements)
 )
 
 // walkEvent is something that happens to a cluster.
