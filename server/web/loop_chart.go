@@ -96,30 +96,25 @@ func (r *request) loopCharts(curve []promotion.Point, days int) (periods []link,
 	return r.segments("days", periods...), charts
 }
 
-// datePoints gives each point its time. An action has the server's date, which may be later than that of a night that
-// was played after it, or earlier in another time zone. The history's order decides then.
+// datePoints gives each point its time. An action has the server's date, whereas a loop may replay the past. An action
+// therefore stays after the night before it, before the next night, and within two days of the last one.
 func datePoints(curve []promotion.Point) []datedPoint {
 	points := lists.Map(curve, func(p promotion.Point) datedPoint {
 		at, _ := time.Parse(time.DateOnly, p.Day) // the server has checked it
-		if p.Entry.Night == nil {
-			at = at.Add(day / 2)
-		}
 		return datedPoint{Point: p, at: at}
 	})
 
-	for i := len(points) - 2; i >= 0; i-- {
-		latest := points[i+1].at
-		if points[i+1].Entry.Night != nil {
-			latest = latest.Add(-day / 2)
+	var previous time.Time
+	for i, p := range points {
+		if p.Entry.Night != nil {
+			previous = p.at
+			continue
 		}
-		if points[i].Entry.Night == nil && points[i].at.After(latest) {
-			points[i].at = latest
+		latest := previous.Add(2 * day)
+		if next := lists.Find(points[i:], func(later *datedPoint) bool { return later.Entry.Night != nil }); next != nil {
+			latest = next.at.Add(-day / 4)
 		}
-	}
-	for i := 1; i < len(points); i++ {
-		if points[i].Entry.Night == nil && points[i].at.Before(points[i-1].at) {
-			points[i].at = points[i-1].at.Add(day / 4)
-		}
+		points[i].at = previous.Add(min(max(p.at.Sub(previous), 0)+day/2, latest.Sub(previous)))
 	}
 	slices.SortStableFunc(points, func(a, b datedPoint) int { return a.at.Compare(b.at) }) // a night may have had a wrong clock
 	return points

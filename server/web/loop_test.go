@@ -103,6 +103,15 @@ func TestALoopsChartEndsAtTheFigureOfProductionAfterRollbacks(t *testing.T) {
 	}
 }
 
+func TestAnActionOnALoopThatReplaysThePastStandsBesideItsLastNight(t *testing.T) {
+	h := loopHistory{}.promoted(.8, .9).rollback(1)
+	h[2].At = "2027-01-01T09:00:00Z"
+
+	if charts := h.charts(); len(charts) != 1 || charts[0].First != dayOfLoop(1) || charts[0].Fixed.Last.Value != .8 {
+		t.Errorf("got %+v", charts)
+	}
+}
+
 func TestFailedAndRefusedNightsHaveTheirDatesOnALoopsChart(t *testing.T) {
 	c := loopHistory{}.promoted(.9).nights(api.NightFailed, 0, 0).nights(api.NightRefused, .1).promoted(.9).charts()[0]
 
