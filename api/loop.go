@@ -177,7 +177,7 @@ type LoopSummary struct {
 	Production *NightModel  `json:"production,omitempty"`
 	Figure     *ModelFigure `json:"figure,omitempty" doc:"Production's result on recent photographs, or else that model's result on the fixed set"`
 	Last       *Night       `json:"last_night,omitempty"`
-	Labels     LoopLabels   `json:"labels"`
+	Labels     LoopLabels   `json:"labels,omitzero" required:"false"`
 	// AwaitsDeployment is set after a [LoopEntry] with IsRemote.
 	AwaitsDeployment bool `json:"awaits_deployment,omitempty" doc:"The project's folder does not have the model in production yet"`
 
@@ -185,7 +185,7 @@ type LoopSummary struct {
 	Quality  string     `json:"quality" doc:"How good it is"`
 	Training string     `json:"training" doc:"What it was trained on"`
 	Teacher  string     `json:"teacher,omitempty" doc:"Whether the last night has used guesses, and how good the teacher is"`
-	Decision string     `json:"decision" doc:"What has become of the last night and its model"`
+	Decision string     `json:"decision,omitempty" doc:"What has become of the last night and its model"`
 	Cost     string     `json:"cost" doc:"What the last night has cost"`
 	Steps    []LoopStep `json:"steps" doc:"What a person should do"`
 }

@@ -158,7 +158,7 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 	requireOutput(t, stdout, "c-nightly@2025-03-01 was promoted", "Alert", "could not train the model")
 
 	second := p.play(2, "ruined", api.NightRefused, "first")
-	requireOutput(t, second.Night.Reason+second.Loop.Why, "on the fixed set", "has 0.0% instead of 100.0%", "2025-03-02 was refused")
+	requireOutput(t, second.Night.Reason+second.Loop.Decision, "on the fixed set", "has 0.0% instead of 100.0%", "2025-03-02 was refused")
 	if m := second.Night.Model; m.Samples != 20 || m.Labels != 14 || second.Night.Generated != 10 {
 		t.Errorf("the second model had %+v, after %d labels and %d new samples", m, first.Photographs.AskedLabels, second.Night.Generated)
 	}
