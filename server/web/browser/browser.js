@@ -67,3 +67,27 @@ export async function audit(page) {
   }
   await page.setViewportSize(size);
 }
+
+// cutOff returns the badges and figures that a phone does not show whole: they overflow their cell, or are clipped.
+export async function cutOff(page) {
+  const size = page.viewportSize();
+  await page.setViewportSize({ width: 390, height: 844 });
+  const found = await page.evaluate(() => {
+    const isCutOff = (element) => {
+      const range = document.createRange();
+      range.selectNodeContents(element);
+      const { left, right } = (element.matches(".badge") ? element : range).getBoundingClientRect();
+      for (let box = element; box; box = box.parentElement) {
+        const overflow = getComputedStyle(box).overflowX;
+        const edge = box.getBoundingClientRect();
+        const confines = overflow !== "visible" || box.matches("td, th, .stats > div");
+        if (confines && (right > edge.right + 1 || left < edge.left - 1)) return true;
+      }
+      return false;
+    };
+    const candidates = document.querySelectorAll(".badge, .figure, .stats dd, td.n:not(:has(button, .note))");
+    return [...candidates].filter((e) => e.checkVisibility() && e.textContent.trim() && isCutOff(e)).map((e) => e.textContent);
+  });
+  await page.setViewportSize(size);
+  return found;
+}

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, request } from "node:http";
 import { after, before, describe, test } from "node:test";
-import { audit, launch, open, updates } from "./browser.js";
+import { audit, cutOff, launch, open, updates } from "./browser.js";
 import { Cluster, until } from "./cluster.js";
 
 const markup = `<script>alert(1)</script><img src=x onerror=alert(2)>"'`;
@@ -41,11 +41,13 @@ describe("views", { concurrency: 3 }, () => {
       "/budgets?by=owner": markup,
       "/cluster": "Failures tolerated",
       "/login": "paste a token",
-      "/fleet/nobody": 'No worker "nobody" is connected',
+      "/fleet/nobody": "No worker of this name is connected",
+      "/nope": "There is no page /nope",
     })) {
       await page.goto(cluster.url + path);
       await page.getByText(text).first().waitFor();
       await audit(page);
+      assert.deepEqual(await cutOff(page), [], path);
     }
   });
 
@@ -115,7 +117,7 @@ describe("views", { concurrency: 3 }, () => {
     await page.getByRole("button", { name: "Drain" }).click();
     await page.keyboard.type("half a thought");
     worker.kill("SIGKILL");
-    await page.locator("#offline").waitFor();
+    await page.locator("#head .badge", { hasText: "not connected" }).waitFor();
     await page.keyboard.press("Enter");
     assert.match(await page.getByRole("alert").innerText(), /leaving is not connected/);
     assert.equal(await page.getByRole("textbox", { name: "Reason" }).inputValue(), "half a thought");
