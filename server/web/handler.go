@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"hone/api"
-	"hone/loop"
 	"hone/report"
 	"hone/server/resultcache"
 )
@@ -99,12 +98,19 @@ func (h *Handler) serveOther(w http.ResponseWriter, httpRequest *http.Request) {
 
 	filter := &notFoundFilter{ResponseWriter: w}
 	h.serveAPI(filter, httpRequest)
-	if filter.caught {
-		w.Header().Del("Content-Length")
-		h.servePage(w, httpRequest, &view{load: func(r *request) (page, error) {
-			return page{}, loop.NotFound("path", "there is no page %s", r.URL.Path)
-		}})
+	if !filter.caught {
+		return
 	}
+
+	w.Header().Del("Content-Length")
+	r, cancel := h.newRequest(httpRequest, nil)
+	defer cancel()
+	if err := r.identify(); err != nil {
+		h.serveProblem(w, r, err)
+		return
+	}
+	problem := api.NewProblem(http.StatusNotFound, "there is no page "+r.URL.Path)
+	h.writePage(w, problem.Status, "problem", &page{Title: problem.Title, Data: problem, request: r, static: true})
 }
 
 // notFoundFilter discards a response that says that a path is unknown, or that needs a sign-in to say so.

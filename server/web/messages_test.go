@@ -19,7 +19,7 @@ import (
 func TestAWrongLinkGetsAPage(t *testing.T) {
 	h, _ := newUI(map[string]any{"GET /docs": "the documentation"})
 
-	expect(t, visit(h, "/nope", nil, "Accept", "text/html"), http.StatusNotFound, "<h1>Not found", "There is no page /nope.")
+	expect(t, visit(h, "/nope", nil, "Accept", "text/html"), http.StatusNotFound, "<h1>Not found", "There is no page /nope.", "!data-live")
 	expect(t, visit(h, "/docs", nil, "Accept", "text/html"), http.StatusOK, "the documentation")
 	expect(t, visit(h, "/nope", nil), http.StatusNotFound, `"status":404`, "!<h1>")
 	expect(t, visit(h, "/v1/nope", nil, "Accept", "text/html"), http.StatusNotFound, `"status":404`, "!<h1>")

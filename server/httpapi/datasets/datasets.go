@@ -148,7 +148,7 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 	replacementsPending := d.Revise
 	if revisedVersion != 0 && !replacementsPending {
 		out.Revised = humanize.Versioned(state.RevisedSet(d.Name), revisedVersion)
-		out.Advisory += "; " + out.Revised + " has their replacements"
+		out.Advisory += "; " + out.Revised + " leaves them out, and has the replacements that were generated"
 	}
 	return out
 }

@@ -17,6 +17,7 @@ describe("views", { concurrency: 3 }, () => {
     cluster.work("spare-1");
     cluster.work("spare-2");
     const price = { gpu_hour: 2.5, currency: "USD" };
+    await cluster.run("a-campaign-with-a-long-name-and-a-tag", { samples: 10, priority: "high", price });
     await cluster.run("done", { samples: 10, price });
     await cluster.run("steady", { owner: markup, price });
     await cluster.run("stalled", { generator: "missing", price });
