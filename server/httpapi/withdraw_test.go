@@ -134,3 +134,18 @@ func TestAWithdrawnSampleKeepsItsOwnVersions(t *testing.T) {
 		}
 	})
 }
+
+func TestTheLineageOfAListedSampleNamesNoPolicy(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
+		w.Must("POST", "/v1/campaigns", "{name: c, space: lab, generator: shapes, make: [{count: 2}]}")
+		w.Work(w.Join("ann"), "ann")
+		_, rows := w.rowsOfVersion("c@1")
+
+		made := asked[api.Why](w, "GET", "/v1/samples/"+rows[0].Digest.String()+"/why", "").Made[0]
+
+		if made.Policy != "" {
+			t.Errorf("the policy is %q", made.Policy)
+		}
+	})
+}

@@ -135,8 +135,18 @@ func (h *Handler) serveCSV(w http.ResponseWriter, r *http.Request) {
 			panic(cause)
 		}
 	}()
-	h.serveAPI(w, query)
+	h.serveAPI(withoutLength{w}, query)
 }
+
+// withoutLength lets a response grow beyond the length that a relayed one has declared.
+type withoutLength struct{ http.ResponseWriter }
+
+func (w withoutLength) WriteHeader(status int) {
+	w.Header().Del("Content-Length")
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w withoutLength) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // firstRows formats as many rows as fit on a page, and at least one.
 func firstRows(table api.Table) *sqlResult {

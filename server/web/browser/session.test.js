@@ -58,7 +58,7 @@ describe("a secure server", { concurrency: true }, () => {
       await page.keyboard.press("Enter");
     };
     await signIn("not a token");
-    await page.getByRole("alert").waitFor();
+    assert.match(await page.getByRole("alert").innerText(), /neither a token nor a current sign-in code/);
     await signIn(await cluster.token("guest", "viewer"));
     await page.getByRole("heading", { name: "gpu-1", exact: true }).waitFor();
     assert.equal(await page.locator("main form").count(), 0);
