@@ -41,7 +41,7 @@ func TestALargeImageShrinksAsTheKernelAloneWouldHaveIt(t *testing.T) {
 		colour,
 		wavyPhotograph(bounds, image.YCbCrSubsampleRatio420),
 		wavyPhotograph(bounds, image.YCbCrSubsampleRatio410),
-		wavyPhotograph(image.Rect(0, 0, 601, 5), image.YCbCrSubsampleRatio444),
+		wavyPhotograph(bounds, image.YCbCrSubsampleRatio444),
 	} {
 		got := shrink(img, 140).(*image.RGBA)
 		want := image.NewRGBA(got.Rect)

@@ -55,7 +55,7 @@ func TestOnlyACertainImageOfTheEvaluationDataIsSentC53(t *testing.T) {
 		{Name: "val/bolt/broken.jpg"}:        false,
 		{Name: "val/bolt/never-existed.jpg"}: false,
 	} {
-		if got := chooseTestImages(t, []string{"val", "test"}, 1<<20, example); (got != nil) != isSent {
+		if got := chooseTestImages(t, []string{"val", "test"}, 1<<20, example); (len(got) > 0) != isSent {
 			t.Errorf("for %+v, the images %q are sent", example, got)
 		}
 	}
