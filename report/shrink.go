@@ -16,7 +16,9 @@ func shrink(img image.Image, size int) image.Image {
 
 	out := image.NewRGBA(image.Rect(0, 0, max(1, bounds.Dx()*size/longer), max(1, bounds.Dy()*size/longer)))
 	// The kernel's time grows with the source, and a mean over blocks first leaves it few pixels.
-	if middle := out.Rect.Max.Mul(2); bounds.Min == (image.Point{}) && bounds.Dx() >= 2*middle.X && bounds.Dy() >= 2*middle.Y {
+	middle := out.Rect.Max.Mul(2)
+	isLarge := bounds.Dx() >= 2*middle.X && bounds.Dy() >= 2*middle.Y
+	if isLarge && bounds.Min == (image.Point{}) {
 		img = blockMeans(img, middle)
 	}
 	draw.CatmullRom.Scale(out, out.Bounds(), img, img.Bounds(), draw.Src, nil)

@@ -1,5 +1,6 @@
-// Package testset describes the datasets in which hone run and hone night store a project's test images, and a detector's
-// errors on them (C53). These datasets exist to be looked at: no outcome refers to their samples, and no rule reads them.
+// Package testset describes the datasets in which hone run and hone night store a project's test images, and a
+// detector's errors on them (C53). These datasets are only shown: no outcome refers to their samples, and no rule reads
+// them.
 package testset
 
 import (
@@ -28,7 +29,7 @@ var (
 // that the outcomes use.
 func Images(subject, evalSet string) string { return stem(subject, evalSet) + imagesSuffix }
 
-// Errors returns the name of the dataset with the [DetectorErrors] on an evaluation set. Each sample has a model's name.
+// Errors returns the name of the dataset with the [DetectorErrors] on a set. Each sample has a model's name.
 func Errors(subject, evalSet string) string { return stem(subject, evalSet) + errorsSuffix }
 
 // ErrorsBeside returns the dataset of errors that belongs to a dataset of images.

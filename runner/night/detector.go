@@ -134,6 +134,7 @@ func (e *evaluator) detectInFixedSet(ctx context.Context, model steps.Model, pat
 		return detection.Image{Found: boxes.ByImage[name], Objects: reader.Objects[name]}
 	})
 	stored := storedDetections{Detections: *plan.NewDetections(images), Key: e.detectionsKey(model.Night, on.edition)}
+	stored.Model = model.Night.Model.Name
 	stored.Edition = on.edition
 	stored.Errors = listErrors(lists.SortedKeys(reader.Objects), images, stored.Detections.Cutoff(), on)
 	if err := e.results.SaveDetections(model.Night.Day, stored); err != nil {
@@ -149,7 +150,8 @@ type storedDetections struct {
 	plan.Detections
 	// Key identifies the model, the set and the command predict.
 	Key string
-	// Errors are those on that Edition of the set, for the web UI.
+	// Errors are those of Model on an Edition of the set, for the web UI.
+	Model   string
 	Edition int
 	Errors  *testset.DetectorErrors
 }

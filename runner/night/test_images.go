@@ -43,21 +43,20 @@ func sendTestImages(ctx context.Context, s *session, h *plan.History, night *api
 	}
 }
 
-// sendErrors sends the errors of tonight's detector and of its rivals, with their images.
+// sendErrors sends the errors of the detectors that the project still has, and the images for tonight's.
 func sendErrors(ctx context.Context, s *session, sender *testimages.Sender, h *plan.History, night *api.Night) error {
-	isCompared := func(n *api.Night) bool {
-		isRival := func(c api.NightComparison) bool { return n.Model != nil && c.Against == n.Model.Name }
-		return n == night || slices.ContainsFunc(night.Comparisons, isRival)
-	}
 	byModel := map[string]*testset.DetectorErrors{}
-	for _, n := range lists.Filter(h.Standing.Nights, isCompared) {
+	for _, n := range h.Standing.Nights {
 		var stored storedDetections
 		if err := s.results.ReadDetections(n.Day, &stored); err != nil {
 			return err
 		}
 		if stored.Errors != nil && stored.Edition == h.Terms.TestVersion {
-			byModel[n.Model.Name] = stored.Errors
+			byModel[stored.Model] = stored.Errors
 		}
+	}
+	if err := sender.SendErrors(ctx, byModel); err != nil {
+		return err
 	}
 	own := byModel[night.Model.Name]
 	if own == nil {
@@ -74,15 +73,13 @@ func sendErrors(ctx context.Context, s *session, sender *testimages.Sender, h *p
 	})
 
 	// The images that tonight's model has lost come first.
+	models := lists.SortedValues(byModel)
 	lists.SortByDescending(examples, func(e testimages.Example) int {
 		key := testset.Key(e.Name)
-		counts := lists.Map(lists.SortedValues(byModel), func(m *testset.DetectorErrors) int { return m.Wrong[key].Count() })
+		counts := lists.Map(models, func(m *testset.DetectorErrors) int { return m.Wrong[key].Count() })
 		return own.Wrong[key].Count() - slices.Min(counts)
 	})
-	if err := sender.Send(ctx, examples); err != nil {
-		return err
-	}
-	return sender.SendErrors(ctx, byModel)
+	return sender.Send(ctx, examples)
 }
 
 // listErrors returns the mistakes of a detector from a score on. names has the file of each image in {images}.
@@ -118,7 +115,8 @@ func errorsIn(image detection.Image, threshold float64) (mistakes testset.ImageE
 	objects := lists.Map(image.Objects, func(o annotation.Object) annotation.Object {
 		return annotation.Object{Class: spell(o.Class), Box: o.Box, Crowd: o.Crowd}
 	})
-	found := detection.Ranked(lists.Filter(image.Found, func(d detection.Detection) bool { return d.Score >= threshold }))
+	counts := func(d detection.Detection) bool { return d.Score >= threshold }
+	found := detection.Ranked(lists.Filter(image.Found, counts))
 	for i := range found {
 		found[i].Class = spell(found[i].Class)
 	}

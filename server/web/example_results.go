@@ -147,10 +147,11 @@ func (s *resultSearch) inQueue(ctx context.Context) ([]exampleResult, error) {
 // compareWithAnswer takes the page of the list of wrong predictions that would have the photograph.
 func (s *resultSearch) compareWithAnswer(ctx context.Context, queue *api.LabelRequest) (exampleResult, error) {
 	item := queue.Page.Found
-	isWrong := slices.ContainsFunc(queue.Examples, func(listed api.LabelledItem) bool { return listed.Example == item.Example })
-	result := newResult(item.Prediction.Model, !isWrong)
+	isItem := func(wrong api.LabelledItem) bool { return wrong.Example == item.Example }
+	result := newResult(item.Prediction.Model, !slices.ContainsFunc(queue.Examples, isItem))
 	if !queue.Boxes {
-		result.Answer = []string{"label " + describeAnswer(item.Label), "predicted " + cmp.Or(item.Prediction.Class, "no class")}
+		cell := verdicts.Cell{Label: describeAnswer(item.Label), Prediction: cmp.Or(item.Prediction.Class, "no class")}
+		result.Answer = answerLines(verdicts.Answer{Cell: cell})
 		return result, nil
 	}
 

@@ -190,7 +190,8 @@ func (f *campaignFrame) realFailures(ctx context.Context) (out realFailures, _ e
 			continue
 		}
 
-		found, err := model.examples(ctx, &verdicts.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples})
+		listing := &verdicts.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples}
+		found, err := model.examples(ctx, listing)
 		if err != nil {
 			return out, err
 		}

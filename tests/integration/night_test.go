@@ -295,7 +295,7 @@ func TestAnErasedPhotographDoesNotReturnFromTheCameraC35(t *testing.T) {
 	camera := filepath.Join(p.dir, "camera")
 	p.photograph("camera/"+dayOfNight(1), 30, false)
 	p.play(1, "sound", api.NightPromoted, "sound")
-	p.hone(cmdutil.ExitOK, "sample", "erase", "--space", "c-nightly", "--where", "example LIKE '%/7.png'", "--reason", "asked", "--yes")
+	p.hone(cmdutil.ExitOK, "sample", "erase", "--space", "c-nightly", "--where", "example = '2025-03-01/7.png'", "--reason", "asked", "--yes")
 	noError(t, os.CopyFS(filepath.Join(camera, dayOfNight(2)), os.DirFS(filepath.Join(camera, dayOfNight(1)))))
 
 	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(2))

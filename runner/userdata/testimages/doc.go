@@ -1,5 +1,5 @@
-// Package testimages sends a project's test images to the server, so that the web UI can show the examples that outcomes
-// name (C53). It follows the results, which therefore cannot depend on it.
+// Package testimages sends a project's test images to the server, so that the web UI can show the examples that
+// outcomes name (C53). It follows the results, which therefore cannot depend on it.
 //
 // Only files of the project's evaluation data are sent, whatever the outcomes on the server name.
 //

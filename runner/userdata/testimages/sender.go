@@ -90,7 +90,8 @@ func (s *Sender) SendErrors(ctx context.Context, byModel map[string]*testset.Det
 		// The name keeps equal errors of two models apart. An import of stored content would add no version.
 		load := func() ([]loop.Member, error) {
 			content, err := json.Marshal(byModel[model])
-			return []loop.Member{{Ext: testset.ErrorsMember, Bytes: content}, {Ext: "model.txt", Bytes: []byte(model)}}, err
+			name := loop.Member{Ext: "model.txt", Bytes: []byte(model)}
+			return []loop.Member{{Ext: testset.ErrorsMember, Bytes: content}, name}, err
 		}
 		if !isStored[model] {
 			missing = append(missing, importing.Prepared{Name: model, Load: load})

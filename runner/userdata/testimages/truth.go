@@ -155,8 +155,8 @@ func (f *file) fits(example Example) bool {
 
 func (f *file) path() string { return f.set.Path(f.index) }
 
-// members returns the image with its labels, unless the web UI could not show it. An erasure recognises the image by its
-// bytes, so it is not reduced.
+// members returns the image with its labels, unless the web UI could not show it. An erasure recognises the image by
+// its bytes, so it is not reduced.
 func (f *file) members() ([]loop.Member, error) {
 	if !imagefile.HasExtension(f.path()) {
 		return nil, imagefile.ErrUnreadable
