@@ -240,7 +240,7 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 
 	// 40 % of the outcomes fail, which the strategy uniform does not measure.
 	c.states("explain", c.signals.printed("round explain uniform 2"), "Decided from 100 outcomes (", "!failed")
-	c.states("page", c.web("/campaigns/uniform"), "from 100 outcomes", "!% fail")
+	c.states("page", c.web("/campaigns/uniform"), "from 100 outcomes", "!with a failure rate")
 	c.signals.holds("failure_rate IS NULL FROM rounds WHERE campaign = 'uniform' AND round = 2")
 
 	// The space has one factor of two levels, so the change of the mixture is that of one level's share.
