@@ -196,7 +196,7 @@ func TestExperimentOnFidelity(t *testing.T) {
 
 	// C36: deleting a campaign refunds nothing.
 	c.expect("campaign delete x.bright --reason trial --yes", cmdutil.ExitOK)
-	c.expect("budget report --period all --by campaign --output json", cmdutil.ExitOK, `"deleted": true`)
+	c.expect("budget report --period all --by campaign --output json", cmdutil.ExitOK, `"deleted":true`)
 	c.expect("budget report --period all --by campaign,cause", cmdutil.ExitOK, "x.bright deleted 170.000 170.000000 EUR", "600.000 600.000000 EUR")
 	c.check()
 }
