@@ -125,11 +125,19 @@ func (r *Result) Scope() string {
 	if r.hasInterval {
 		return text + fmt.Sprintf("The interval covers the variation between %d training seeds, %s.", r.Seeds, examples)
 	}
-	if len(r.Sides[0]) == 1 && len(r.Sides[1]) == 1 && r.Sides[0][0].Line == r.Sides[1][0].Line {
+	if r.comparesVersions() {
 		return text + "The figures describe these two versions, and not what another training run would give."
 	}
 	return text + fmt.Sprintf("Training runs vary, so %s per arm cannot separate the difference from chance: "+
 		"that takes at least %d seeds.", humanize.Count(r.Seeds, "run"), minSeeds)
+}
+
+// comparesVersions reports whether the sides are two versions of one model line.
+func (r *Result) comparesVersions() bool {
+	if len(r.Sides[0]) != 1 || len(r.Sides[1]) != 1 {
+		return false
+	}
+	return r.Sides[0][0].Line == r.Sides[1][0].Line && r.Sides[0][0].Version != r.Sides[1][0].Version
 }
 
 // NothingLearned is the outlook if all models have scored 0.

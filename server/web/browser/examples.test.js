@@ -225,7 +225,7 @@ describe("examples and models", () => {
     for (const [query, text] of Object.entries({
       "vs=e.hone@1": "no evaluation set in common",
       "vs=nobody@1": 'no model version "nobody@1"',
-      "set=it's": "not all models were evaluated on",
+      "set=it's": "has no results on the set it's",
       "result=fixed": "with a second model",
       "sort=size": "cannot be sorted by",
       "where=colour=red": 'no factor "colour"',
