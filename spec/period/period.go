@@ -10,8 +10,8 @@ import (
 	"hone/loop"
 )
 
-// Parse reads a duration such as 12h, 30d or 2w, from a second to ten years. An empty text gives 0. field names the value
-// in an error.
+// Parse reads a duration such as 12h, 30d or 2w, from a second to ten years. An empty text gives 0. field names the
+// value in an error.
 func Parse(field, text string) (time.Duration, error) {
 	text = strings.TrimSpace(text)
 	if text == "" {
