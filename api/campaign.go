@@ -242,9 +242,19 @@ type CampaignSummary struct {
 	Partial    string      `json:"partial,omitempty" doc:"As in Campaign: model versions that it learns from and that were evaluated on only part of their evaluation set"`
 	Halt       string      `json:"halt,omitempty" doc:"Why the campaign is stalled although no user paused it: for example, no worker has its generator, the gates cannot run, or the next round cannot open"`
 
+	Stopped  *Stopped          `json:"stopped,omitempty" doc:"As in Campaign"`
 	Progress *CampaignProgress `json:"progress,omitempty" doc:"Only with the parameter progress"`
 
 	Membership Membership `json:"membership,omitzero" required:"false" doc:"Its place in an experiment, if any"`
+}
+
+// WantedRounds returns the rounds that a user has requested, also if the campaign has stopped before. It is 0 without a
+// last round.
+func (s CampaignSummary) WantedRounds() int {
+	if s.Stopped != nil {
+		return s.Stopped.Rounds
+	}
+	return s.Rounds
 }
 
 // CampaignList is the response to GET /v1/campaigns, by default sorted by name.

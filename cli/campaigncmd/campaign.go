@@ -303,7 +303,7 @@ func WriteCampaignTable(w io.Writer, list []api.CampaignSummary, baselines Basel
 		}
 		committed, requested := baselines.Counts(s)
 		return cmdutil.Row(s.Name, humanize.CampaignState(s.State, s.Halt),
-			s.Space, cmdutil.RoundOf(s.Round, s.Rounds),
+			s.Space, cmdutil.RoundOf(s.Round, s.WantedRounds()),
 			committed, requested, s.Priority, humanize.UTC(completion.Expected), deadline)
 	}, "PRIORITY", "ENDS", "DEADLINE") // these columns are omitted if they are empty
 }

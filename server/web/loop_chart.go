@@ -175,7 +175,9 @@ func (c *loopChart) draw(points []datedPoint, values valueAxis, figureOf func(da
 			s.Line += "M" + strings.Join(line, " ")
 			s.Band += "M" + strings.Join(slices.Concat(upper, lower), " ") + "Z"
 		}
-		line, upper, lower = nil, nil, nil
+		line = nil
+		upper = nil
+		lower = nil
 	}
 	add := func(x float64, f *api.ModelFigure) {
 		at := func(value float64) string { return fmt.Sprintf("%.2f,%g", x, values.place(value)) }
@@ -226,7 +228,14 @@ func (c *loopChart) addColumns(points []datedPoint) {
 }
 
 // markKinds are the rows of marks below a chart.
-var markKinds = []badge{{"changed", "changed"}, {"edited", "edited"}, {"refused", "warn"}, {"failed", "bad"}, {"rollback", "info"}, {"by hand", "info"}}
+var markKinds = []badge{
+	{"changed", "changed"},
+	{"edited", "edited"},
+	{"refused", "warn"},
+	{"failed", "bad"},
+	{"rollback", "info"},
+	{"by hand", "info"},
+}
 
 func (c *loopChart) addMarks(points []datedPoint) {
 	marks := map[string][]loopMark{}

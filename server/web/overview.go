@@ -148,6 +148,8 @@ func newCampaignRow(c api.CampaignSummary) campaignRow {
 	switch {
 	case c.Halt != "":
 		row.Note = c.Halt
+	case c.Stopped != nil:
+		row.Note = "stopped early: " + c.Stopped.Reason
 	case running && waiting != "":
 		row.Note = "waits for " + waiting
 	case running && row.Completion.Limit != "":

@@ -232,7 +232,7 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 	c.states("report", c.report("tilted --control uniform"), verdict, "accuracy now 82.5% in 40 outcomes, uniform 70.0%",
 		"worst slice now 70.0% light=low, in 20 outcomes, uniform's worst 55.0%")
 	c.states("page", c.web("/campaigns/tilted"), verdict, "Real accuracy 82.5% uniform 70.0%", "Worst boosted slice 70.0% of 20 outcomes uniform's worst 55.0%")
-	c.states("overview", overview, "82.5% real, version 1 control 70.0%")
+	c.states("overview", overview, "82.5% real, version 1 on test control 70.0%")
 	c.expect("report tilted --control uniform -o json", cmdutil.ExitOK, verdict, `"accuracy":0.825`)
 	c.page("/campaigns/tilted?wait=1", `models/tilted@1?set=test&vs=uniform%401"><b>`+verdict, `models/tilted@1?set=test&vs=uniform%401&where=light%3Dlow">70.0%`,
 		`models/uniform@1?result=wrong&set=test&where=light%3Dhigh">55.0%`, `models/tilted@1?result=wrong&set=test" tabindex="-1"><circle class="dot"`)

@@ -85,6 +85,7 @@ var campaignEvents = []walkEvent{
 		},
 		shows: map[string][]string{
 			"/campaigns/short": {"Stopped after round 1 of the 3 requested: until[0]", "!Round 1 of 1", "!every requested"},
+			"/#campaign-short": {"round 1 of 3", "stopped early: until[0]"},
 		},
 	},
 	{

@@ -152,6 +152,7 @@ func summary(
 		Completion: completion(l.Completion(s, e.Campaign)),
 		Halt:       l.Stalled(s, e.Campaign),
 		Partial:    describePartialEvaluation(s, definition, models),
+		Stopped:    describeStop(e.Campaign),
 	}
 	if definition.Priority != loop.PriorityNormal {
 		out.Priority = definition.Priority.String()

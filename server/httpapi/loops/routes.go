@@ -17,6 +17,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/report/describe"
 	"hone/server/history"
 	"hone/server/httpapi/route"
 	"hone/verdicts/promotion"
@@ -83,25 +84,32 @@ func (c *routes) summarise(ctx context.Context, name string, entries []api.LoopE
 	standing := promotion.Replay(entries)
 	summary := standing.Summary(name)
 	summary.Labels = c.countLabels(ctx, name, standing.Camera())
-	studio := ""
-	if summary.Last != nil && summary.Last.Photographs != nil {
-		studio = summary.Last.Photographs.LabelStudio
-	}
 
 	for _, item := range attention {
 		if item.Space == name {
-			step := api.LoopStep{Summary: item.Summary, Command: item.Command, Alert: item.Alert, Request: item.Request}
-			if item.Request == queuename.Of(standing.Camera()) {
-				step.Summary = "The label queue has " + humanize.Count(summary.Labels.Open, "photograph") + "."
-			}
-			if item.Request != "" && studio != "" {
-				step.Summary += " Label them in Label Studio, at " + humanize.Printable(studio)
-				step.Command = ""
-			}
-			summary.Steps = append(summary.Steps, step)
+			summary.Steps = append(summary.Steps, stepFor(&item, &summary, standing.Camera()))
 		}
 	}
 	return summary
+}
+
+// stepFor rewords an item that needs attention for a loop. camera is the dataset of the loop's photographs.
+func stepFor(item *api.Attention, l *api.LoopSummary, camera string) api.LoopStep {
+	step := api.LoopStep{Summary: item.Summary, Command: item.Command, Alert: item.Alert, Request: item.Request}
+	if item.Rule == api.RulePhotographs { // the nights follow the change by themselves
+		step.Summary = describe.FirstSentence(item.Summary) +
+			" If you expect that, acknowledge the alert. Otherwise check the camera."
+	}
+	if item.Request == queuename.Of(camera) {
+		step.Summary = "The label queue has " + humanize.Count(l.Labels.Open, "photograph") + "."
+	}
+
+	hasStudio := l.Last != nil && l.Last.Photographs != nil && l.Last.Photographs.LabelStudio != ""
+	if item.Request != "" && hasStudio {
+		step.Summary += " Label them in Label Studio, at " + humanize.Printable(l.Last.Photographs.LabelStudio)
+		step.Command = ""
+	}
+	return step
 }
 
 // countLabels counts the examples in the queue of a dataset.
