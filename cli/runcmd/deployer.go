@@ -17,20 +17,26 @@ import (
 // deployRemoteActions runs hone model deploy whenever the project's loop awaits that, until ctx ends. A server never runs a
 // project's commands itself.
 func deployRemoteActions(ctx context.Context, client *api.Client, stderr io.Writer) {
-	const interval, afterFailure = time.Second, time.Minute
-
-	for pause := interval; wait.Sleep(ctx, pause); {
-		pause = interval
+	const interval, afterRefusal = time.Second, 15 * time.Second
+	isAwaited := func() bool {
 		loops, _ := client.Loops(ctx) // the next round tries again
-		if !slices.ContainsFunc(loops, func(l api.LoopSummary) bool { return l.AwaitsDeployment }) {
+		return slices.ContainsFunc(loops, func(l api.LoopSummary) bool { return l.AwaitsDeployment })
+	}
+
+	for wait.Sleep(ctx, interval) {
+		if !isAwaited() {
+			continue
+		}
+		err := runDeploy(ctx, stderr)
+		if err == nil {
+			fmt.Fprintln(stderr, "the model in production is deployed")
 			continue
 		}
 
-		if err := runDeploy(ctx, stderr); err != nil {
-			fmt.Fprintf(stderr, "the model in production is not deployed: %v\n", err)
-			pause = afterFailure
-		} else {
-			fmt.Fprintln(stderr, "the model in production is deployed")
+		// A failure that the history has recorded is awaited no longer, so the next action need not wait.
+		fmt.Fprintf(stderr, "the model in production is not deployed: %v\n", err)
+		if isAwaited() {
+			wait.Sleep(ctx, afterRefusal)
 		}
 	}
 }

@@ -59,8 +59,8 @@ func (m *Model) Notes(s *Series) (notes []string) {
 	}
 
 	if n := len(s.steps); n > 1 && s.steps[n-1].Examples == 0 {
-		add("Versions %s and %s of %s share no real examples, so a worse model cannot be told from harder examples.",
-			s.steps[n-2].newer.Name, s.steps[n-1].newer.Name, m.Name)
+		add("Versions %s and %s of %s share no real examples in one version of a set, so a worse model cannot be told from "+
+			"harder examples.", s.steps[n-2].newer.Name, s.steps[n-1].newer.Name, m.Name)
 	}
 	if len(m.Limits) == 0 {
 		add("Space %s has no failure_limits, so a slow decline may raise no alert.", m.Space)

@@ -80,6 +80,7 @@ func TestAnAcknowledgementCoversOnlyTheNightsSoFarC49(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			l := newWatchedLoop(t)
 			l.play(api.NightPromoted, outcome, outcome, outcome, outcome)
+			accepted := l.needingAttention()[0].Summary
 			l.mute(state.MutedForever)
 			synctest.Sleep(3 * time.Hour)
 			if open := l.needingAttention(); len(open) > 0 {
@@ -92,8 +93,8 @@ func TestAnAcknowledgementCoversOnlyTheNightsSoFarC49(t *testing.T) {
 			if len(open) != 1 || !strings.Contains(open[0].Summary, want) {
 				t.Errorf("got %+v, want one alert with %q", open, want)
 			}
-			if all := l.alerts(func(*state.Alert) bool { return true }); len(all) != 2 || all[0].IsOpen() {
-				t.Errorf("got %+v, want the acknowledged alert ended, and one more", all)
+			if all := l.alerts(func(*state.Alert) bool { return true }); len(all) != 2 || all[0].Summary != accepted {
+				t.Errorf("got %+v, want the acknowledged alert with its text, and one more", all)
 			}
 		})
 	}

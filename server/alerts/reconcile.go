@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"hone/api"
 	"hone/coordinator/state"
 )
 
@@ -65,12 +66,15 @@ func updated(a state.Alert, finding *state.Alert, now int64) state.Alert {
 }
 
 // endedAt ends an alert, if it is open. It gets the text that it was raised with, since its last figures show the
-// recovery.
+// recovery. The last text of an alert on nights covers them all, and stays.
 func endedAt(a state.Alert, until int64) state.Alert {
-	if a.IsOpen() {
-		a.Until = max(until, a.Since)
-		a.Summary = cmp.Or(a.FirstSummary, a.Summary)
-		a.FirstSummary = ""
+	if !a.IsOpen() {
+		return a
 	}
+	a.Until = max(until, a.Since)
+	if a.Rule != api.RuleNight {
+		a.Summary = cmp.Or(a.FirstSummary, a.Summary)
+	}
+	a.FirstSummary = ""
 	return a
 }

@@ -33,6 +33,8 @@ type campaignView struct {
 	Tilt      *describe.Document
 	// ControlOf is the campaign of "hone run" whose control this one is, if any.
 	ControlOf string
+	// Loop is the nightly loop whose samples the campaign makes, or nil.
+	Loop *nightlyLoop
 	// Filters has the choices of each panel that has loaded. The API's response says which values are the defaults.
 	Filters map[string]filters
 }
@@ -51,6 +53,11 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 		return page{}, err
 	}
 	v.Mixture, err = f.mixture()
+	if err != nil {
+		return page{}, err
+	}
+
+	v.Loop, err = r.loopOf(r.Context(), space.Name)
 	if err != nil {
 		return page{}, err
 	}

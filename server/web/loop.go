@@ -51,6 +51,7 @@ var nightTones = map[string]string{
 	api.LoopPromote:        "info",
 	api.LoopDeployFailed:   "bad",
 	promotion.InProduction: "good",
+	promotion.Undeployed:   "warn",
 	promotion.RolledBack:   "warn",
 }
 
@@ -127,6 +128,8 @@ type loopModel struct {
 	Wrong failedAnswers
 
 	night *api.Night
+	// fixed is its newest figure on the fixed set, or nil.
+	fixed *api.ModelFigure
 }
 
 // model returns one of the loop's models, or nil. l may be nil.
@@ -135,6 +138,7 @@ func (l *nightlyLoop) model(name string) *loopModel {
 		return nil
 	}
 	m := &loopModel{Loop: loopURL(l.Name), night: l.NightOf(name)}
+	m.fixed = l.FixedFigure(m.night)
 	m.Badge.Text, m.Story = l.Fate(m.night)
 	m.Badge.Tone = nightTones[m.Badge.Text]
 	return m
@@ -168,10 +172,10 @@ func (r *request) openLoopModel(name string) (*loopModel, error) {
 // and any other on its fixed set.
 func (m *loopModel) firstView() url.Values {
 	query := url.Values{}
-	if fixed := promotion.FixedFigure(m.night); fixed != nil {
-		query.Set("set", fixed.EvalSet)
+	if m.fixed != nil {
+		query.Set("set", m.fixed.EvalSet)
 	}
-	if m.night.State == api.NightPromoted {
+	if m.night.State == api.NightPromoted || m.Badge.Text == promotion.InProduction {
 		return query
 	}
 
@@ -180,7 +184,7 @@ func (m *loopModel) firstView() url.Values {
 		return url.Values{"set": {loss.EvalSet}, "vs": {loss.Against}, "result": {"broken"}}
 	}
 	if first, found := lists.First(m.night.Comparisons, hasExamples); found {
-		query.Set("vs", first.Against)
+		return url.Values{"set": {first.EvalSet}, "vs": {first.Against}}
 	}
 	return query
 }

@@ -44,6 +44,9 @@ func (l *nightlyLoop) actions() (forms []form) {
 		for _, f := range l.promotion(n) {
 			f.ID += "-newest" // the table has the same form
 			f.Label = "Promote " + n.Version()
+			if n.State == api.NightRefused {
+				f.Label += " anyway"
+			}
 			forms = append(forms, f)
 		}
 	}
@@ -81,10 +84,16 @@ func (l *nightlyLoop) promotion(n *api.Night) []form {
 	f.Label = "Promote"
 	f.Title = "Put " + n.Model.Name + " into production?"
 	f.Command = command("model", api.LoopPromote, n.Day)
-	if figure := promotion.FixedFigure(n); figure != nil {
-		f.Text = "It has " + promotion.DescribeFigure(figure) + ". "
+	_, story := l.Fate(n)
+	f.Text = "It " + story
+	if figure := l.FixedFigure(n); figure != nil {
+		f.Text += " It has " + promotion.DescribeFigure(figure) + "."
 	}
-	f.Text += "Later models are compared with this one." + deployedLater
+	if production := l.Standing.Production(); production != nil && l.FixedFigure(production) != nil {
+		figure := l.FixedFigure(production)
+		f.Text += fmt.Sprintf(" The model in production has %s on %s.", formatFigure(figure), figure.EvalSet)
+	}
+	f.Text += " Later models are compared with this one." + deployedLater
 	return []form{f}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec/usage"
@@ -44,7 +45,7 @@ func (f *failedAnswers) load(r *request, loader *deferredLoader, l *nightlyLoop,
 	if l.Labels.Answered == 0 {
 		return
 	}
-	f.Subject = "production"
+	f.Subject = "the models in production"
 	if model != "" {
 		f.Subject = "this model"
 	}
@@ -73,11 +74,19 @@ func (p *loopPictures) load(r *request, l *nightlyLoop) {
 	loader := r.patientLoader(picturesTimeout)
 	if photographs := p.Night.Photographs; photographs != nil && photographs.Dataset != "" {
 		p.Photographs.URL = datasetURL(photographs.Dataset)
-		p.Photographs.load(r, loader, l.Name, photographs.Dataset)
+		name, version, _ := usage.ParseVersioned(photographs.Dataset) // an invalid one has no samples
+		p.Photographs.load(r, loader, l.Name, name, version, version)
 	}
 	if campaign, round, err := usage.ParseVersioned(p.Night.Round); err == nil && round > 0 {
-		p.Samples.URL = fmt.Sprint(campaignURL(campaign), "/samples?round=", round)
-		p.Samples.load(r, loader, l.Name, p.Night.Round)
+		// A campaign's first night may have generated several rounds.
+		first := 1
+		p.Samples.URL = campaignURL(campaign) + "/samples"
+		opener, _ := lists.First(l.Nights, func(n *api.Night) bool { return humanize.Unversioned(n.Round) == campaign })
+		if opener != p.Night {
+			first = round
+			p.Samples.URL += fmt.Sprint("?round=", round)
+		}
+		p.Samples.load(r, loader, l.Name, campaign, first, round)
 	}
 	p.Wrong.load(r, loader, l, "" /* model */)
 	loader.wait()
@@ -97,8 +106,8 @@ func shownNight(nights []*api.Night) (shown *api.Night) {
 	return shown
 }
 
-// load loads the samples that a version, NAME@VERSION, has added.
-func (g *glimpse) load(r *request, loader *deferredLoader, space, version string) {
+// load loads the samples of some rounds of a campaign, or of some versions of an imported dataset.
+func (g *glimpse) load(r *request, loader *deferredLoader, space, name string, first, last int) {
 	type row struct {
 		Digest  loop.Digest
 		Example string
@@ -106,15 +115,11 @@ func (g *glimpse) load(r *request, loader *deferredLoader, space, version string
 	}
 
 	g.Gallery.load(loader, func(ctx context.Context) (out gallery, _ error) {
-		name, round, err := usage.ParseVersioned(version)
-		if err != nil {
-			return out, err
-		}
 		tables, err := r.tables(ctx, space)
 		if err != nil {
 			return out, err
 		}
-		query := queries.Text("glimpse_of_round", tables.Schema, name, round, glimpseSize)
+		query := queries.Text("glimpse_of_rounds", tables.Schema, name, first, last, glimpseSize)
 		rows, err := cachedCurrent(ctx, r, []any{query}, func(ctx context.Context) ([]row, error) {
 			return verdicts.Rows[row](ctx, &tables, query)
 		})

@@ -208,7 +208,9 @@ func TestOnlyATunerIsOfferedTheModelsThatTheProjectKeeps(t *testing.T) {
 	viewer := map[string]any{"GET /v1/whoami": api.Identity{Caller: api.Caller{Role: api.RoleViewer}}}
 
 	expect(t, visit(h.ui(nil), "/loops/lab?nights=all", nil), http.StatusOK,
-		"Roll back to lab@2025-03-09?", "Put lab@2025-03-11 into", "Hold production?", "!Put lab@2025-03-02 into", "!Put lab@2025-03-10 into")
+		"Roll back to lab@2025-03-09?", "Put lab@2025-03-11 into", "Hold production?",
+		"It was refused, because of its results. It has 10.0%", "The model in production has 90.0% on test@1",
+		"!Put lab@2025-03-02 into", "!Put lab@2025-03-10 into")
 	expect(t, visit(h.ui(viewer), "/loops/lab", nil), http.StatusOK, "!Roll back", "!Promote", "!Hold production?")
 }
 

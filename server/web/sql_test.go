@@ -104,7 +104,7 @@ func TestALargeResultGivesASmallPage(t *testing.T) {
 			return api.Table{Columns: slices.Repeat([]string{"c"}, test.columns), Rows: slices.Repeat([][]any{row}, test.rows)}
 		})
 		w := visit(h, sqlPage("SELECT 1"), nil)
-		if expect(t, w, http.StatusOK, test.want, "The CSV file has all rows.", "!\uFFFD"); w.Body.Len() > 1_200_000 {
+		if expect(t, w, http.StatusOK, test.want, "Download the CSV file for the rest.", "!\uFFFD"); w.Body.Len() > 1_200_000 {
 			t.Errorf("%s: the page has %d bytes", name, w.Body.Len())
 		}
 	}

@@ -326,6 +326,10 @@ func TestARemoteActionAwaitsItsDeployment(t *testing.T) {
 	if summary := Replay(remote()).Summary("m"); !summary.AwaitsDeployment || summary.Steps[0].Command != "hone model deploy" {
 		t.Errorf("after the action: %+v", summary)
 	}
+	s := Replay(remote())
+	if state, _ := s.Fate(s.Production()); state != Undeployed {
+		t.Errorf("the model is %s", state)
+	}
 	for _, action := range []string{api.LoopDeployed, api.LoopDeployFailed} {
 		if Replay(remote().act(action, "m@1")).AwaitsDeployment {
 			t.Errorf("the model still awaits its deployment after the action %s", action)

@@ -99,6 +99,7 @@ func (s *Standing) describeEarlierFailures() string {
 // The states of a model that are not also those of a night.
 const (
 	InProduction = "in production"
+	Undeployed   = "not deployed yet"
 	Replaced     = "replaced"
 	RolledBack   = "rolled back"
 	PassedOver   = "passed over"
@@ -111,6 +112,8 @@ func (s *Standing) Fate(n *api.Night) (state, story string) {
 	story = fmt.Sprintf("%s, because %s.", verbs[n.State], n.Reason)
 
 	switch {
+	case n == s.Production() && s.AwaitsDeployment:
+		return Undeployed, story + " " + s.describePromotion()
 	case n == s.Production() && s.unknown == "" && s.promotion.Night == nil:
 		return InProduction, story + " " + s.describePromotion()
 	case n == s.Production() && s.unknown == "":

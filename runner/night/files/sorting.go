@@ -296,6 +296,10 @@ func (c *collection) settle(ctx context.Context, example string, copies []placed
 		c.leave(c.explainClass(classes[0]), sorted...)
 	case len(classes) == 1:
 		err := c.record(ctx, example, classes[0])
+		if errors.Is(err, loop.ErrConflict) && !c.isOpen[example] {
+			c.leave("it has another answer already. Delete the file, or correct that answer on the label page", sorted...)
+			return nil
+		}
 		if isRefusal(err) {
 			c.leave(err.Error(), sorted...)
 			return nil
@@ -335,7 +339,7 @@ func (c *collection) record(ctx context.Context, example, class string) error {
 	return err
 }
 
-// isRefusal reports whether the server has rejected a label, as for an unknown class or another person's answer.
+// isRefusal reports whether the server has rejected a label, as for an unknown class.
 func isRefusal(err error) bool {
 	problem, isProblem := errors.AsType[*api.Problem](err)
 	return isProblem && problem.Status >= http.StatusBadRequest && problem.Status < http.StatusInternalServerError

@@ -409,15 +409,20 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 	}
 
 	// Then the outcomes and scores that name the samples.
-	for _, table := range []loop.PartKind{loop.OutcomeParts, loop.ScoreParts} {
-		if err := s.addRows(ctx, command, space, table, s.namesSampleCondition(table)); err != nil {
-			return err
-		}
+	isOutcomeSQL, err := s.isOutcomeCondition(ctx, schema)
+	if err != nil {
+		return err
+	}
+	if err := s.addRows(ctx, command, space, loop.OutcomeParts, isOutcomeSQL); err != nil {
+		return err
+	}
+	if err := s.addRows(ctx, command, space, loop.ScoreParts, s.namesSampleCondition(loop.ScoreParts)); err != nil {
+		return err
 	}
 
 	// Then the observations that were derived from such outcomes.
 	isObservationSQL := queries.Text("either",
-		queries.Text("observedFrom", schema, s.namesSampleCondition(loop.OutcomeParts)),
+		queries.Text("observedFrom", schema, isOutcomeSQL),
 		queries.Text("observedInImport", schema, s.namesSampleCondition(loop.SampleParts)))
 	if err := s.addRows(ctx, command, space, loop.ObservationParts, isObservationSQL); err != nil {
 		return err

@@ -69,7 +69,7 @@ describe("nights", () => {
     await dialog.getByLabel("Reason").fill("it misses the new part");
     await dialog.getByRole("button", { name: "Roll back" }).click();
 
-    await page.getByText("not deployed yet").waitFor();
+    await page.locator("#figures").getByText("not deployed yet").waitFor();
     assert.match(await page.locator("main").innerText(), /hone model deploy.*@2025-03-02 was restored by web.*it misses the new part/s);
     assert.equal((await cluster.get(`/v1/loops/${loop}`)).production.name, `${loop}@2025-03-02`);
   });
