@@ -108,7 +108,7 @@ func TestThePagesShowTheImagesOfEachEditionOfTheFixedSetC53(t *testing.T) {
 
 	// An erased image is gone, and no night sends it again.
 	p.hone(cmdutil.ExitOK, "sample", "erase", before[name], "--reason", "asked", "--yes")
-	left, _ := p.hone(cmdutil.ExitOK, "sql", "--output", "json", "SELECT count(*) AS n FROM c_nightly.outcomes")
+	left, _ := p.hone(cmdutil.ExitOK, "sql", "--output", "json", `SELECT count(*) AS n FROM "c-nightly".outcomes`)
 	requireOutput(t, left, `"n":118`) // each of two models has lost one of 60
 	_, stderr := p.hone(cmdutil.ExitConflict, "night", "--date", dayOfNight(3))
 	requireOutput(t, stderr, "the server has erased", name)
