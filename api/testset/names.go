@@ -1,6 +1,6 @@
 // Package testset describes the datasets in which hone run and hone night store a project's test images, and a
-// detector's errors on them (C53). These datasets are only shown: no outcome refers to their samples, and no rule reads
-// them.
+// detector's errors on them (C53). These datasets are only shown: no outcome has the digest of their samples, and no rule
+// reads them.
 package testset
 
 import (
