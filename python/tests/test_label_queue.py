@@ -1,6 +1,7 @@
 """A nightly job asks for labels and goes on: request_labels, answers, hone label and the expiry of versions."""
 
 import csv
+import hashlib
 import io
 import json
 import subprocess
@@ -303,9 +304,11 @@ def test_the_web_queue_shows_each_days_own_image(site):
     days = [import_day(site, day) for day in (1, 2, 3)]
     for day in days[:2]:
         ask(site, day, ["frame-0"])
-    for number, day in (1, days[1]), (2, days[0]):
-        with urllib.request.urlopen(f"{site.url}/labels/shapes/photos@queue?show={number}", timeout=TIMEOUT) as page:
-            assert day[0].digest.removeprefix("sha256:") in page.read().decode()
+    for version, day in enumerate(days[:2], 1):
+        address = hashlib.sha256(f"frame-0@photos@{version}".encode()).hexdigest()[:16]
+        with urllib.request.urlopen(f"{site.url}/labels/shapes/photos@queue?show={address}", timeout=TIMEOUT) as page:
+            first_image = page.read().decode().partition("<main")[2].partition("<img")[2].partition(">")[0]
+        assert day[0].digest.removeprefix("sha256:") in first_image
 
 
 def test_mistakes_are_explained_and_store_nothing(site):
@@ -313,7 +316,7 @@ def test_mistakes_are_explained_and_store_nothing(site):
     for error, text, day, examples, options in [
         (hone.HoneError, 'photos@1 has no example "frame-9".*did you mean', first, ["frame-9"], {}),
         (hone.HoneError, "listed twice", first, ["frame-0", "frame-0.png"], {}),
-        (hone.HoneError, "expires_in.*such as 30d", first, ["frame-0"], {"expires": "7"}),
+        (hone.HoneError, "expires_in.*such as 12h, 30d", first, ["frame-0"], {"expires": "7"}),
         (ValueError, "is not from photos@2", second, [first[0]], {}),
         (ValueError, "NAME@VERSION", "photos", ["frame-0"], {}),
         (TypeError, "the number of examples", first, ["frame-0"], {"random": 0.2}),
@@ -322,7 +325,7 @@ def test_mistakes_are_explained_and_store_nothing(site):
             ask(site, day, examples, **options)
     with pytest.raises(hone.HoneError, match='no imported dataset "fotos"'):
         site.client.answers("fotos")
-    with pytest.raises(AssertionError, match=r"--expires.*such as 30d"):
+    with pytest.raises(AssertionError, match=r"--expires.*such as 12h, 30d"):
         import_day(site, 3, "--expires", "30")
 
     assert ask(site, first, [])["open"] == 0

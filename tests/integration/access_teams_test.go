@@ -211,7 +211,7 @@ func browserSignsIn(g *guarded, ann, _ string) {
 	browser := &guarded{crew: &crew{t: g.t, ctx: g.ctx, server: origin}, web: &http.Client{Jar: jar}}
 	browser.wants(401, "", "GET /v1/campaigns", "")
 	browser.wants(200, "", "POST /v1/session", `{"code":"`+code+`"}`, `"name":"ann"`, `"pause-campaign"`)
-	browser.wants(401, "", "POST /v1/session", `{"code":"`+code+`"}`, "was used")
+	browser.wants(401, "", "POST /v1/session", `{"code":"`+code+`"}`, "nor a current sign-in code")
 	browser.wants(200, "", "POST /v1/campaigns/idle/resume", "")
 	browser.wants(403, "", "POST /v1/session/code", "")
 	browser.wants(200, "", "DELETE /v1/session", "")

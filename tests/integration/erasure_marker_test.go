@@ -115,6 +115,7 @@ var routesWithoutPersonalData = map[string][]string{
 	"it stores nothing": {
 		"POST /v1/samples", "POST /v1/samples/descriptions", "POST /v1/repetitions", "POST /v1/campaigns/{name}/simulate",
 		"POST /v1/campaigns/{name}/rounds/{number}/replay", "POST /v1/cluster/verify", "POST /v1/webhooks/{name}/test",
+		"POST /v1/spaces/{name}/label-requests/{request}/reservations",
 	},
 	"it takes a definition or a setting": {
 		"POST /v1/spaces", "POST /v1/spaces/{name}/classes", "POST /v1/policies", "POST /v1/campaigns", "POST /v1/experiments",
