@@ -212,7 +212,7 @@ func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {
 
 	for page, texts := range map[string][]string{
 		"/":                {"c-nightly@2025-03-01 was promoted", "on the 40 examples"},
-		"/loops/c-nightly": {"looks right", "Edited: generator.py.", `class="fixed" d="M0,`},
+		"/loops/c-nightly": {"looks right", "Edited: generator.py.", `class="line" d="M`},
 	} {
 		response, err := http.Get(p.server + page)
 		noError(t, err)

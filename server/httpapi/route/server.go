@@ -173,8 +173,8 @@ func (c *Server) Scenarios(ctx context.Context, campaign string, spaceVersion in
 }
 
 // WhyNotReplaced says why nothing replaces one of these samples if it is withdrawn now, or returns "".
-func (s *Server) WhyNotReplaced(ctx context.Context, samples ...state.RevokedSample) (why string) {
-	s.Coordinator.ViewAs(ctx, func(view *state.State, l *coordinator.Leadership) {
+func (c *Server) WhyNotReplaced(ctx context.Context, samples ...state.RevokedSample) (why string) {
+	c.Coordinator.ViewAs(ctx, func(view *state.State, l *coordinator.Leadership) {
 		for i := 0; i < len(samples) && why == ""; i++ {
 			why = l.WhyNotReplaced(view, samples[i].Campaign, samples[i].Name.Round)
 		}
