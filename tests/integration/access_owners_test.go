@@ -57,7 +57,7 @@ func foreignChanges(digest string) map[string][]attempt {
 			changes[prefix+suffix] = append(changes[prefix+suffix], a)
 		}
 	}
-	add(attempt{name: "shapes"}, "POST /v1/spaces/{name}/", "retarget rollback label-requests labels code/{generator}")
+	add(attempt{name: "shapes"}, "POST /v1/spaces/{name}/", "retarget rollback label-requests label-requests/{request}/reservations labels code/{generator}")
 	add(attempt{name: "flat"}, "POST /v1/policies/{name}/", "ban unban pin unpin promote rollback withdraw")
 	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/", "close deadline delete extend gates keys pause policy priority propose resume review space")
 	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/rounds/{number}/", "amend approve reject")

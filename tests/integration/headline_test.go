@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -107,7 +108,10 @@ func TestRealResultsAreTheHeadline(t *testing.T) {
 	c.nightly("first")
 	c.page("/campaigns/first?wait=1", "<dt>Real accuracy</dt>", "after round 0")
 	c.night("first", 1)
-	c.page("/campaigns/first?wait=1", "<dt>Synthetic accuracy</dt>", "after round 1")
+	c.await("the cached figure to be renewed", func() error {
+		page := c.loadPage("/campaigns/first?wait=1")
+		return await.That(strings.Contains(page, "<dt>Synthetic accuracy</dt>") && strings.Contains(page, "after round 1"), page)
+	})
 }
 
 // A verdict stays on the set that has steered neither model, although the curves show the real examples.
