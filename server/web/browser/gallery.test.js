@@ -133,8 +133,9 @@ describe("an experiment's images", () => {
     assert.equal(await page.locator('h3:has-text("Real")').count(), 0);
   });
 
-  test("the server stores no test image", async () => {
-    assert.deepEqual(JSON.parse(await cluster.hone("sql", "--output", "json", "FROM datasets WHERE campaign IS NULL")), []);
+  test("the server stores the evaluated test images, and no other real image", async () => {
+    const imported = await cluster.hone("sql", "--output", "json", "SELECT dataset, samples FROM datasets WHERE campaign IS NULL");
+    assert.deepEqual(JSON.parse(imported), [{ dataset: "parts.held-out.test-images", samples: 2 }]);
   });
 
   test("the unused sample of labels-alone is not shown as training data", async (t) => {
