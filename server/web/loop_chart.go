@@ -128,13 +128,13 @@ func newLoopChart(points []datedPoint, metric string) *loopChart {
 	for i := range points {
 		p := &points[i]
 		p.x = axis.placeOfTime(p.at)
-		for _, f := range []**api.ModelFigure{&p.Fixed, &p.Random} {
-			if *f == nil || (*f).Metric != metric {
-				*f = nil
-				continue
+		p.Fixed = inMetric(p.Fixed, metric)
+		p.Random = inMetric(p.Random, metric)
+		for _, f := range []*api.ModelFigure{p.Fixed, p.Random} {
+			if f != nil {
+				low = min(low, intervalOf(f)[0])
+				high = max(high, intervalOf(f)[1])
 			}
-			low = min(low, intervalOf(*f)[0])
-			high = max(high, intervalOf(*f)[1])
 		}
 	}
 
@@ -156,6 +156,14 @@ func newLoopChart(points []datedPoint, metric string) *loopChart {
 	c.addColumns(points)
 	c.addMarks(points)
 	return c
+}
+
+// inMetric returns a figure if it is in the given metric, and otherwise nil. f may be nil.
+func inMetric(f *api.ModelFigure, metric string) *api.ModelFigure {
+	if f == nil || f.Metric != metric {
+		return nil
+	}
+	return f
 }
 
 // intervalOf returns a figure's interval, or twice its value if it has none.

@@ -13,9 +13,11 @@ import (
 // The campaign c boosts light=low in its first round, and waits for the sign-off of that slice. Its component 0 is the
 // base. The campaign short has a stop condition.
 const (
-	walkPolicy    = "{name: signed, minimum_rows: 200, sign_off: {samples: 2, accepted: 1}}"
-	walkCampaign  = "{name: c, space: shapes, policy: signed, generator: shapes, seed: 7, samples: 120, rounds: 3, evaluation: {target: 10}, learn_from: [{model_line: net}]}"
-	shortCampaign = "{name: short, space: shapes, policy: flat, generator: shapes, seed: 8, samples: 30, rounds: 3, learn_from: [{model_line: quick}], until: [{spend: {gpu_hours: 0.00000001}}]}"
+	walkPolicy   = "{name: signed, minimum_rows: 200, sign_off: {samples: 2, accepted: 1}}"
+	walkCampaign = "{name: c, space: shapes, policy: signed, generator: shapes, seed: 7, samples: 120, rounds: 3, " +
+		"evaluation: {target: 10}, learn_from: [{model_line: net}]}"
+	shortCampaign = "{name: short, space: shapes, policy: flat, generator: shapes, seed: 8, samples: 30, rounds: 3, " +
+		"learn_from: [{model_line: quick}], until: [{spend: {gpu_hours: 0.00000001}}]}"
 )
 
 var campaignEvents = []walkEvent{

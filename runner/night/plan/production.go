@@ -5,12 +5,22 @@ import (
 	"hone/loop"
 )
 
+// CheckBegun returns an error if the server has no history of the loop.
+func (h *History) CheckBegun() error {
+	if h.Revision == 0 {
+		return loop.NotFound("", "the loop %s has had no night on this server: run hone night", h.Name)
+	}
+	return nil
+}
+
 // Chosen returns the night whose model a person's action puts into production. It is nil for a hold and a release.
 // day names the night of an api.LoopPromote, by its day or by its model.
 func (h *History) Chosen(action, day string) (night *api.Night, err error) {
+	if err := h.CheckBegun(); err != nil {
+		return nil, err
+	}
+
 	switch {
-	case h.Revision == 0:
-		err = loop.NotFound("", "the loop %s has had no night on this server: run hone night", h.Name)
 	case action == api.LoopRollback && h.Standing.Predecessor() == nil:
 		err = loop.Conflict("", "the loop %s has no earlier promoted model", h.Name)
 	case action == api.LoopRollback:

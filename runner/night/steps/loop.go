@@ -125,7 +125,7 @@ func (l *Loop) Act(ctx context.Context, action, day string, by api.Steer) error 
 
 // Deploy deploys the model in production, unless the history is not that of this copy of the project.
 func (l *Loop) Deploy(ctx context.Context) error {
-	if _, err := l.History.Chosen("" /* action */, "" /* day */); err != nil {
+	if err := l.History.CheckBegun(); err != nil {
 		return err
 	}
 	runner, _, err := l.World.Project.Identify()
