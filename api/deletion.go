@@ -33,7 +33,7 @@ type DeleteCampaign struct {
 // DeleteRows is the body of POST /v1/outcomes/delete.
 type DeleteRows struct {
 	Space string `json:"space" example:"shapes"`
-	Table string `json:"table,omitempty" enum:"outcomes,scores,observations,labels,all" doc:"Delete only from this table. For labels, the only column is example. Default: all, if the condition has only the columns example and group, and otherwise outcomes"`
+	Table string `json:"table,omitempty" enum:"outcomes,scores,observations,labels" doc:"Delete only from this table. For labels, the only column is example. Default: all tables, if the condition has only the columns example and group, and otherwise outcomes"`
 	Where string `json:"where" minLength:"1" example:"example = 'a17'" doc:"A SQL condition on the table's columns. It is not stored"`
 	Delete
 }
@@ -53,7 +53,7 @@ type Deletion struct {
 	DryRun bool `json:"dry_run,omitempty"`
 	// Repeated is set if the request had the ID of this earlier deletion, and deleted nothing more.
 	Repeated bool      `json:"repeated,omitempty" doc:"The request had the id of this earlier deletion, and found nothing more to delete"`
-	Kind     string    `json:"kind" enum:"dataset,campaign,rejected,rows,samples,seal"`
+	Kind     string    `json:"kind" enum:"dataset,campaign,rejected,rows,samples,seal,assets"`
 	Name     string    `json:"name,omitempty" doc:"The dataset, campaign or model version; for rows, the space. Deleted assets have the kind samples and the name assets"`
 	Author   string    `json:"author,omitempty"`
 	Reason   string    `json:"reason,omitempty"`

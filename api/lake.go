@@ -17,8 +17,7 @@ import (
 
 // Collect is the body of POST /v1/lake/collect.
 type Collect struct {
-	DryRun           bool `json:"dry_run,omitempty" doc:"Delete nothing, and report what would be deleted if no writes were in progress"`
-	ReplaceSnapshots bool `json:"replace_snapshots,omitempty" hidden:"true"` // no effect: clients of 0.7 send it
+	DryRun bool `json:"dry_run,omitempty" doc:"Delete nothing, and report what would be deleted if no writes were in progress"`
 }
 
 // Collected reports what a garbage collection deleted, or would delete.

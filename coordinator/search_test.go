@@ -52,7 +52,7 @@ func TestSearchSamplesStayOutOfLaterVersions(t *testing.T) {
 
 		w.Node.View(func(s *state.State) {
 			for _, round := range s.Rounds("c") {
-				if b := round.Decided.Budget; !b.Accumulate || b.AfterSearch != (b.Number == 3) {
+				if b := round.Decided.Budget; b.AfterSearch != (b.Number == 3) {
 					t.Errorf("budget %+v", b)
 				}
 			}

@@ -280,9 +280,7 @@ func (a *Agent) hello(instance string) *wire.Hello {
 		Type:     a.o.Type,
 		Process:  a.process,
 		Memory:   a.o.Memory,
-
-		Release:      leadersocket.Release,
-		Capabilities: wire.AllCapabilities,
+		Release:  leadersocket.Release,
 	}
 	if a.o.GPUsPerSlot != 1 {
 		frame.GPUsPerSlot = a.o.GPUsPerSlot

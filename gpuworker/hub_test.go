@@ -544,18 +544,16 @@ func TestHandshake(t *testing.T) {
 // C25.
 func TestTheHubAdmitsOnlyWorkersOfThePreviousReleaseOrLater(t *testing.T) {
 	s := serve(t, newDesk(), "127.0.0.1:0", nil)
-	connect := func(name string, release int, capabilities wire.Capabilities) *raw {
+	connect := func(name string, release int) *raw {
 		hello := helloOf(name)
 		hello.Hello.Release = release
-		hello.Hello.Capabilities = capabilities
 		r := dial(t, s)
 		r.say(hello)
 		return r
 	}
-	lacksOne := wire.AllCapabilities
-	lacksOne.ExactValues = false
 
-	connect("old", 0, lacksOne).wantRefusal("upgrade Hone on this machine", true)
-	connect("previous", 0, wire.AllCapabilities).want("a welcome", welcome)
-	connect("next", leadersocket.Release+1, wire.Capabilities{}).want("a welcome", welcome)
+	connect("unnumbered", 0).wantRefusal("upgrade Hone on this machine", true)
+	connect("old", leadersocket.Release-2).wantRefusal("upgrade Hone on this machine", true)
+	connect("previous", leadersocket.Release-1).want("a welcome", welcome)
+	connect("next", leadersocket.Release+1).want("a welcome", welcome)
 }

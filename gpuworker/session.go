@@ -114,7 +114,7 @@ func (s *session) handshake(request context.Context) error {
 		return &loop.Error{Problem: "the first frame is not a hello"}
 	}
 
-	if err := leadersocket.CheckRelease(f.Hello.WorkerRelease()); err != nil {
+	if err := leadersocket.CheckRelease(f.Hello.Release); err != nil {
 		return err
 	}
 	s.worker, err = f.Hello.Parse()
@@ -156,10 +156,6 @@ func (s *session) handshake(request context.Context) error {
 		MaxInline: s.hub.o.Small,
 		Cluster:   s.hub.o.Cluster,
 		Direct:    s.hub.o.Uploads != nil,
-		GPUs:      true,
-		Errors:    true,
-		Metered:   true,
-		Waiting:   true,
 	}})
 	return nil
 }

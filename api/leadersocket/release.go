@@ -2,8 +2,8 @@ package leadersocket
 
 import "hone/internal/invalid"
 
-// Release numbers this build's release: 8 is version 0.8. A worker or gate machine states it in its hello.
-const Release = 8
+// Release numbers this build's release: 9 is version 0.9. A worker or gate machine states it in its hello.
+const Release = 9
 
 // CheckRelease refuses a worker or gate machine that is older than the previous release (C25). The leader can therefore
 // give any work to any peer that it has admitted.

@@ -112,12 +112,11 @@ func storedPolicy(ctx context.Context, cmd *cli.Command, reference string) (poli
 		return policyDocument{}, err
 	}
 
-	// The server's settings keep the defaults of the release that stored the version. A server of 0.7 sends none.
-	policy, err := spec.ParsePolicy([]byte(cmp.Or(source.Settings, source.Document)))
+	// The server's settings keep the defaults of the release that stored the version.
+	policy, err := spec.ParsePolicy([]byte(source.Settings))
 	if err != nil {
 		return policyDocument{}, fmt.Errorf("policy %s: %w", reference, err)
 	}
-	source.Settings = cmp.Or(source.Settings, spec.FormatPolicy(&policy))
 	policy.Version = source.Version
 
 	label := name + humanize.Optional("@%d", source.Version)

@@ -112,7 +112,7 @@ func writeDeletion(w io.Writer, d *api.Deletion) {
 		samples = "none"
 	case "rows":
 		subject = "rows of space " + d.Name
-	case "samples":
+	case "samples", "assets":
 		subject = "samples, wherever they occur"
 		versionsLabel = "erased from"
 	}

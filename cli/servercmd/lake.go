@@ -24,7 +24,6 @@ func LakeCommand() *cli.Command {
 			Usage: "garbage-collect unreferenced objects",
 			Flags: []cli.Flag{
 				flags.Bool("dry-run", "delete nothing; report what would be deleted if no writes were in progress"),
-				&cli.BoolFlag{Name: "replace-snapshots", Hidden: true}, // a purge always does so; the manual of 0.7 shows the flag
 			},
 			Description: `Deleted or revoked data, duplicate uploads, and leftovers of failed operations or lost workers use space until
 they are garbage-collected. It is safe to run this at any time, even while workers deliver: writes

@@ -109,7 +109,8 @@ func (p Planner) Next() space.Budget {
 		// A gate's score steers how samples look, so the classes keep the shares that a make list would give them.
 		b.TargetQuotas = c.TiltBy != ""
 	}
-	return b.WithCurrentRules()
+	b.Revision = space.CurrentRevision
+	return b
 }
 
 // kroneckerStart continues the sequence of the last round, so that a campaign draws as its first round did.

@@ -135,14 +135,13 @@ func TestABegunCampaignKeepsItsIndependentAssetsC25(t *testing.T) {
 	}
 }
 
-// I4, C25: a leader of version 0.7 would decide by its oldest rules without the flags.
+// I4, C25.
 func TestACampaignOfAnEarlyReleaseAdoptsTheCurrentRules(t *testing.T) {
 	planner := NewPlanner(&loop.Campaign{Samples: 8, Rounds: 2}, spaceOfDocuments(t, 4, ""), time.Now())
 
 	b := planner.After(&loop.Round{Number: 1}, space.Budget{}).Next()
 
-	hasFlags := b.Accumulate && b.CodedNotes && b.KeepZeroShares && b.FollowFailures && b.ProtectLabels
-	if b.Revision != space.CurrentRevision || !hasFlags || b.KroneckerStart != 0 {
+	if b.Revision != space.CurrentRevision || b.KroneckerStart != 0 {
 		t.Errorf("got %+v, want the current rules and the first round's separate draws", b)
 	}
 }

@@ -292,8 +292,7 @@ type Meter struct {
 // RegisterGenerator records a generator version announced in a worker's hello. Result: GeneratorRegistered.
 type RegisterGenerator struct {
 	Generator loop.Generator `cbor:"1,keyasint"`
-	// Kronecker and EvenAssets say that the worker draws from the Kronecker sequence, and assets without replacement.
-	// Every worker does. The state records them because it must equal that of a node of version 0.7, which reads them.
+	// Kronecker and EvenAssets are only in stored logs, which must still give the same state. Nothing reads them.
 	Kronecker  *bool `cbor:"2,keyasint,omitempty"`
 	EvenAssets bool  `cbor:"3,keyasint,omitempty"`
 }

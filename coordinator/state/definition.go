@@ -202,7 +202,7 @@ func (s *State) Registration(g loop.Generator) *RegisterGenerator {
 	if slices.Contains(s.generators[g.Name], g) {
 		return nil
 	}
-	return &RegisterGenerator{Generator: g, Kronecker: new(true), EvenAssets: true}
+	return &RegisterGenerator{Generator: g}
 }
 
 // maxVersionLength bounds the version of a generator or model, in bytes.

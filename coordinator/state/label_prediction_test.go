@@ -29,7 +29,7 @@ func startedFrom(model string, c Command) Command {
 // withDetector is [withDays] in a cluster that can store boxes.
 func withDetector(t *testing.T, days int) *State {
 	s := withDays(t, days)
-	mustApply[VersionRaised](t, s, Command{RaiseVersion: &RaiseVersion{To: CorrectingBoxes}})
+	mustApply[VersionRaised](t, s, Command{RaiseVersion: &RaiseVersion{To: MinimumVersion}})
 	return s
 }
 

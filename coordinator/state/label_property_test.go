@@ -18,7 +18,7 @@ func TestLabelsAgreeWithAReferenceModelC40(t *testing.T) {
 	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := &labelMachine{state: New("cluster"), model: newLabelModel()}
-		applyDirectly(m.state, Command{RaiseVersion: &RaiseVersion{To: CorrectingBoxes}})
+		applyDirectly(m.state, Command{RaiseVersion: &RaiseVersion{To: MinimumVersion}})
 		applyDirectly(m.state, putSpace("lab", ""))
 
 		t.Repeat(actionSet{

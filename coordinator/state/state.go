@@ -52,9 +52,8 @@ type State struct {
 
 	// workers holds the workers that users have held, drained or released.
 	workers map[string]SteeredWorker
-	// kronecker says, by generator, whether the last worker to connect knew the Kronecker sequence.
-	kronecker map[string]bool
-	// evenAssets has the generators whose last worker could draw assets without replacement.
+	// kronecker and evenAssets keep the flags of a stored RegisterGenerator by generator, for the state's digest.
+	kronecker  map[string]bool
 	evenAssets map[string]bool
 	// holds lists the leader's automatic holds, oldest first. The slice is replaced, never modified.
 	holds []Hold

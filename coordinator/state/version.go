@@ -63,28 +63,14 @@ const (
 	RecordingDeletions = 12
 	// CorrectingResults adds corrections, outcomes that state their capture, and ModelVersion.FirstSealedAt.
 	CorrectingResults = 12
-
-	// ExportingExamples adds RecordLabels.Exported and AsTasks, Import.AwaitedOf, and Example.Exported and HasTask.
-	ExportingExamples = 13
 	// PrivateImports adds Import.PrivateTo, and the ImportedBy and YieldsToImports of a space's versions.
 	PrivateImports = 13
-	// CorrectingBoxes adds LabelQuestion.Boxes, the predictions of requests and examples, the StartedFrom of answers and
-	// labels, and Label.AmendedAt.
-	CorrectingBoxes = 13
-	// RollingOut adds the Rollout of policy versions, PutPolicy.Switch and ExtendCampaign.PolicyVersion.
-	RollingOut = 13
-	// PostingEpochs adds Append.OfEpochs.
-	PostingEpochs = 13
-	// GuardingLabels adds ExampleAnswer.Seen.
-	GuardingLabels = 13
-	// RecordingWithdrawals adds Revoke.Digests, and the withdrawals of campaigns in snapshots.
-	RecordingWithdrawals = 13
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
-	MinimumVersion = 12
+	MinimumVersion = 13
 	// LatestVersion is the latest version that this build supports.
-	LatestVersion = 13
+	LatestVersion = 14
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
@@ -118,27 +104,6 @@ func checkVersion(what string, version byte, known int) error {
 // A node of the previous release cannot decode a field that it does not know, so a command needs the version of the
 // newest field that it sets. A test checks every field against testdata/versions.txt.
 func (c *Command) RequiredVersion() int {
-	hasStartedFrom := func(a ExampleAnswer) bool { return a.StartedFrom != "" }
-	hasSeen := func(a ExampleAnswer) bool { return a.Seen != nil }
-	switch {
-	case c.RecordLabels != nil && (len(c.RecordLabels.Exported) > 0 || c.RecordLabels.AsTasks),
-		c.Import != nil && c.Import.AwaitedOf != 0:
-		return ExportingExamples
-	case c.Import != nil && c.Import.PrivateTo != "":
-		return PrivateImports
-	case c.RequestLabels != nil && (c.RequestLabels.Question.Boxes || len(c.RequestLabels.Predictions) > 0),
-		c.RecordLabels != nil && slices.ContainsFunc(c.RecordLabels.Answers, hasStartedFrom):
-		return CorrectingBoxes
-	case c.PutPolicy != nil && (c.PutPolicy.Rollout != nil || len(c.PutPolicy.Switch) > 0),
-		c.ExtendCampaign != nil && c.ExtendCampaign.PolicyVersion != 0:
-		return RollingOut
-	case c.Append != nil && c.Append.OfEpochs:
-		return PostingEpochs
-	case c.RecordLabels != nil && slices.ContainsFunc(c.RecordLabels.Answers, hasSeen):
-		return GuardingLabels
-	case c.Revoke != nil && len(c.Revoke.Digests) > 0, c.Delete != nil && len(c.Delete.Withdraw.Digests) > 0:
-		return RecordingWithdrawals
-	}
 	return MinimumVersion
 }
 

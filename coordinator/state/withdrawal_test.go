@@ -20,7 +20,7 @@ func withdraw(reference uint64, samples int) Command {
 // C13.
 func TestAWithdrawalIsRecordedOnceWithItsAuthorAndDigest(t *testing.T) {
 	s, reference := withCommittedSamples(t, 3)
-	mustApply[VersionRaised](t, s, raise(RecordingWithdrawals))
+	mustApply[VersionRaised](t, s, raise(MinimumVersion))
 
 	mustApply[Revoked](t, s, withdraw(reference, 1))
 	mustApply[Revoked](t, s, withdraw(reference, 2))
@@ -36,7 +36,7 @@ func TestAWithdrawalIsRecordedOnceWithItsAuthorAndDigest(t *testing.T) {
 // C13.
 func TestACampaignKeepsItsLatestWithdrawals(t *testing.T) {
 	s, reference := withCommittedSamples(t, 2)
-	mustApply[VersionRaised](t, s, raise(RecordingWithdrawals))
+	mustApply[VersionRaised](t, s, raise(MinimumVersion))
 	s.mutableCampaign("c").review.withdrawals = make([]Withdrawal, MaxWithdrawals)
 
 	mustApply[Revoked](t, s, withdraw(reference, 2))
@@ -49,7 +49,7 @@ func TestACampaignKeepsItsLatestWithdrawals(t *testing.T) {
 // C13.
 func TestAWithdrawalNeedsADigestForEachSample(t *testing.T) {
 	s, reference := withCommittedSamples(t, 2)
-	mustApply[VersionRaised](t, s, raise(RecordingWithdrawals))
+	mustApply[VersionRaised](t, s, raise(MinimumVersion))
 	c := withdraw(reference, 2)
 	c.Revoke.Samples = c.Revoke.Samples[:1]
 

@@ -494,7 +494,7 @@ func (e *Export) lineage(ctx context.Context, d *api.Dataset) (Lineage, error) {
 	campaign, err := e.client.Campaign(ctx, d.Campaign)
 	return Lineage{
 		Campaign:  d.Campaign,
-		Policy:    cmp.Or(d.Policy, campaign.Policy), // a server of 0.7 sends none
+		Policy:    d.Policy,
 		Generator: campaign.Generator,
 		Seed:      Seed(campaign.Seed),
 		Document:  campaign.Document,

@@ -2,4 +2,4 @@ apiVersion: v2
 name: hone
 description: Hone's servers, workers and gate pool
 type: application
-version: 0.8.0
+version: 0.9.0

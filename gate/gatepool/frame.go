@@ -56,23 +56,6 @@ type hello struct {
 	Gates   map[string]gate.Declaration
 	// Release is the machine's [hone/api/leadersocket.Release].
 	Release int
-	Capabilities
-}
-
-// Capabilities are what a hello of version 0.7 has instead of a release. A server of 0.7 sends no batches to a machine
-// that lacks them, so a machine states all. Add no further one: a release number implies its features.
-type Capabilities struct {
-	Shapes, Kronecker, Blocks, ExactValues, Rescores, Follows, FastFingerprints bool
-}
-
-var allCapabilities = Capabilities{true, true, true, true, true, true, true}
-
-// release returns the machine's release, or 0 if it is older than version 0.7.
-func (h *hello) release() int {
-	if h.Release == 0 && h.Capabilities == allCapabilities {
-		return 7
-	}
-	return h.Release
 }
 
 // request asks a machine to judge deliveries, unless Recheck or Repack is set.

@@ -63,8 +63,6 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 			Slots:   o.Slots,
 			Gates:   o.Stage.Declarations(),
 			Release: leadersocket.Release,
-
-			Capabilities: allCapabilities,
 		},
 	}
 	if err := m.hello.validate(); err != nil {

@@ -433,14 +433,13 @@ func TestAMachineWritesCompactPacksOnlyIfTheLeaderAllowsThem(t *testing.T) {
 func TestThePoolAdmitsOnlyMachinesOfThePreviousReleaseOrLater(t *testing.T) {
 	w := newWorld(t, 0)
 	m := w.newMachine("m", 1, w.lake, &textGate{})
-	m.hello.Release = 0
-	m.hello.Follows = false
+	m.hello.Release -= 2
 
 	if err := m.connect(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade Hone on this machine") {
-		t.Errorf("a machine that lacks a capability of version 0.7: %v", err)
+		t.Errorf("a machine that is older than the previous release: %v", err)
 	}
 
-	m.hello.Follows = true
+	m.hello.Release++
 	w.run(m)
 	w.expect("1+0 by m", w.deliver("a"))
 }

@@ -112,7 +112,7 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // join adds a machine to the pool. A process that reconnects replaces its previous session.
 func (p *Pool) join(request context.Context, s *session, h *hello) error {
-	if err := leadersocket.CheckRelease(h.release()); err != nil {
+	if err := leadersocket.CheckRelease(h.Release); err != nil {
 		return err
 	}
 	if err := h.validate(); err != nil {

@@ -100,35 +100,9 @@ type Hello struct {
 	// GPUsPerSlot is omitted if it is 1. The worker's meters count each of them.
 	GPUsPerSlot int `cbor:"19,keyasint,omitempty"`
 
-	// Release is the worker's [hone/api/leadersocket.Release].
+	// Release is the worker's [hone/api/leadersocket.Release], which implies its features. Workers of the previous
+	// release also send the keys 12 to 18, 70, 75 and 85, which must not be reused.
 	Release int `cbor:"20,keyasint,omitempty"`
-	Capabilities
-}
-
-// Capabilities are what a hello of version 0.7 has instead of a release. A server of 0.7 leases no work to a worker
-// that lacks them, so a worker states [AllCapabilities]. Add no further one: a release number implies its features.
-type Capabilities struct {
-	Tilts       bool `cbor:"12,keyasint,omitempty"`
-	Metered     bool `cbor:"13,keyasint,omitempty"`
-	Shapes      bool `cbor:"14,keyasint,omitempty"`
-	Camera      bool `cbor:"15,keyasint,omitempty"`
-	Kronecker   bool `cbor:"16,keyasint,omitempty"`
-	Blocks      bool `cbor:"17,keyasint,omitempty"`
-	ExactValues bool `cbor:"18,keyasint,omitempty"`
-	Assets      bool `cbor:"70,keyasint,omitempty"`
-	Usage       bool `cbor:"75,keyasint,omitempty"`
-	SettingsFor bool `cbor:"85,keyasint,omitempty"`
-}
-
-// AllCapabilities has every flag set.
-var AllCapabilities = Capabilities{true, true, true, true, true, true, true, true, true, true}
-
-// WorkerRelease returns the worker's release, or 0 if it is older than version 0.7.
-func (h *Hello) WorkerRelease() int {
-	if h.Release == 0 && h.Capabilities == AllCapabilities {
-		return 7
-	}
-	return h.Release
 }
 
 // Pool is a worker's [loop.Pool].
@@ -162,13 +136,6 @@ type Greeting struct {
 	Cluster string `cbor:"2,keyasint,omitempty"`
 	// Direct offers uploads directly into the lake.
 	Direct bool `cbor:"5,keyasint,omitempty"`
-
-	// The rest are always set. Without them, a worker of version 0.7 would send no GPU telemetry, failed samples,
-	// meters or rate limits.
-	GPUs    bool `cbor:"3,keyasint,omitempty"`
-	Errors  bool `cbor:"4,keyasint,omitempty"`
-	Metered bool `cbor:"6,keyasint,omitempty"`
-	Waiting bool `cbor:"75,keyasint,omitempty"`
 }
 
 // Upload requests a Target for a bundle of Size bytes. Without a size, it is the heartbeat of an upload in progress.

@@ -68,7 +68,6 @@ type Budget struct {
 	Block int `json:"block,omitempty"`
 
 	// The remaining fields selected rules of earlier releases, and are stored with their rounds. Decide ignores them.
-	// See [Budget.WithCurrentRules].
 
 	Accumulate     bool `json:"accumulate,omitempty"`
 	WholeBins      bool `json:"whole_bins,omitempty"`
@@ -81,18 +80,6 @@ type Budget struct {
 // CurrentRevision numbers the decision procedure. Raise it with any change that gives another round for the same inputs,
 // so that a replay can tell an earlier release's round from a fault (I4).
 const CurrentRevision = 5
-
-// WithCurrentRules returns the budget as this release stores it. A leader of version 0.7 takes a campaign's rules from
-// the flags of its first round, so those name the newest rules of 0.7.
-func (b Budget) WithCurrentRules() Budget {
-	b.Revision = CurrentRevision
-	b.Accumulate = true
-	b.CodedNotes = true
-	b.KeepZeroShares = true
-	b.FollowFailures = true
-	b.ProtectLabels = true
-	return b
-}
 
 // EvaluationPlan gives the number of evaluation samples per round for each source.
 type EvaluationPlan struct {

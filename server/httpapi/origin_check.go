@@ -72,13 +72,8 @@ func forOriginCheck(r *http.Request) *http.Request {
 	return &asPost
 }
 
-// allowsHost reports whether a Host header is allowed. Every IP address is, because DNS rebinding needs a name. So is
-// an empty header, which old clients send.
+// allowsHost reports whether a Host header is allowed. Every IP address is, because DNS rebinding needs a name.
 func (g *OriginGuard) allowsHost(host string) bool {
-	if host == "" {
-		return true
-	}
-
 	name, ok := hostName(host)
 	if !ok {
 		return false

@@ -68,7 +68,7 @@ from .dataset import Dataset, Sample, dataset
 from .errors import HoneError, Mistake, Unavailable
 from .program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 
 __all__ = [
     "Asset",

@@ -116,7 +116,9 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 // collection.
 func PurgeErasures(ctx context.Context, client *api.Client) error {
 	list, err := client.DeletionList(ctx)
-	isPending := func(d api.Deletion) bool { return !d.Purged && (d.Kind == "samples" || d.Kind == "rows") }
+	isPending := func(d api.Deletion) bool {
+		return !d.Purged && (d.Kind == "samples" || d.Kind == "rows" || d.Kind == "assets")
+	}
 	if err == nil && slices.ContainsFunc(list.Deletions, isPending) {
 		_, err = client.CollectLake(ctx, api.Collect{})
 	}

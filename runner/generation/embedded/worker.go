@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -140,7 +139,6 @@ func (w *Worker) Start(ctx context.Context, generator *Generator) (stop func(), 
 		return nil, err
 	}
 	stopAgent := Background(ctx, "worker", w.Fail, agent.Run)
-	w.awaitWorker(ctx, options.Name)
 
 	// After a failure, the run may wait for training jobs. The worker must not go on meanwhile.
 	cancelEarlyStop := context.AfterFunc(ctx, stopAgent)
@@ -148,22 +146,6 @@ func (w *Worker) Start(ctx context.Context, generator *Generator) (stop func(), 
 		cancelEarlyStop()
 		stopAgent()
 	}, nil
-}
-
-// awaitWorker waits until the run's worker has connected. A server of 0.7 would otherwise expect the release of the
-// project's last worker, and the draws of the first campaigns would depend on timing (C25). Later steps report any
-// failure.
-func (w *Worker) awaitWorker(ctx context.Context, name string) {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-
-	isOwn := func(connected api.Worker) bool { return connected.Name == name }
-	for wait.Sleep(ctx, 20*time.Millisecond) {
-		status, err := w.Client.Status(ctx)
-		if err != nil || slices.ContainsFunc(status.Workers, isOwn) {
-			return
-		}
-	}
 }
 
 // SuggestSlots says once if cores have been idle while the generator was busy. It returns when ctx ends.

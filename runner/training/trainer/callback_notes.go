@@ -34,8 +34,6 @@ type callbackNote struct {
 	Rivals []string
 	// Choices are the files of the tests of which any may be the set.
 	Choices []string
-	// IsDefault says that a project's older copy of the package has taken the first of several tests.
-	IsDefault bool `json:"is_default"`
 }
 
 // followNote returns the file that a set's entry under outcomes stands for, if a callback has a note about it.
@@ -62,9 +60,7 @@ func (s *scriptResults) followNote(set, source string) (string, error) {
 	case isMissing:
 		return "", errors.New(humanize.Printable(fmt.Sprintf("the callback left no %s: %s. "+
 			"Or name that set's file under outcomes, as hone-SET.json", source, note.Problem)))
-	case note.IsDefault && !namesRivals:
-		return "", severalTestsError(set, append([]string{note.Last}, note.Rivals...))
-	case steers || note.Warning == "" || note.IsDefault:
+	case steers || note.Warning == "":
 		return source, nil
 	case !hasRivals && note.Last != "" && isOmitted(note.Last):
 		return "", errors.New(humanize.Printable(fmt.Sprintf("the last validation had other data than %s. If it is the test, "+

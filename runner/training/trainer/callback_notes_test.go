@@ -15,15 +15,12 @@ import (
 
 func TestACallbacksNoteDecidesWhichFileGivesTheVerdict(t *testing.T) {
 	const unclear = `{"problem": "pass eval_sets", "last": "first.json", "rivals": ["second.json"]}`
-	const first = `{"warning": "second", "last": "first.json", "rivals": ["second.json"], "is_default": true}`
 	const same = `{"warning": "same", "same_as": "v.json"}`
 	const other = `{"warning": "other", "last": "first.json"}`
 	for name, c := range map[string]struct{ note, validation, want, warning string }{
 		"an unclear test":       {note: unclear, want: "pass eval_sets"},
 		"its rival has a name":  {note: unclear, validation: "second.json", want: "first.json<nil>"},
-		"the first of two":      {note: first, want: "outcomes: {held-out: second.json}"},
 		"several tests":         {note: `{"problem": "several", "choices": ["a.json", "b.json"]}`, want: "outcomes: {held-out: b.json}"},
-		"the second has a name": {note: first, validation: "second.json", want: "first.json<nil>"},
 		"the data that steer":   {note: same, validation: "v.json", want: "cannot give"},
 		"data that do not":      {note: same, want: "test.json<nil>", warning: "same"},
 		"data of the same size": {note: other, want: "outcomes: {held-out: first.json}"},

@@ -20,11 +20,8 @@ import (
 // A promotion or a rollback stores a version, and switches the campaigns that follow the policy in the same command
 // (C52). A campaign without a round left keeps the version that made its samples, and catches up if it is extended.
 
-// newRollout returns the rollout of a policy's next version, or nil while nodes of the previous release remain.
+// newRollout returns the rollout of a policy's next version.
 func newRollout(s *state.State, next *decide.Policy) *state.Rollout {
-	if s.Version() < state.RollingOut {
-		return nil
-	}
 	return &state.Rollout{Team: cmp.Or(policyOwner(s, next.Name), next.Owner, soleUser(s, next.Name))}
 }
 
@@ -60,8 +57,6 @@ func exemption(ctx context.Context, s *state.State, c *state.Campaign, rollout *
 		return "it is an arm of an experiment"
 	case strings.HasPrefix(spec.PolicyReference([]byte(c.Document)), c.Campaign.Policy+"@"):
 		return "its document pins a version"
-	case rollout == nil:
-		return "not all servers are upgraded yet"
 	case !rollout.Reaches(owner):
 		return "it belongs to " + owner + ", and the policy does not"
 	case !route.Caller(ctx).Owns(owner):

@@ -137,9 +137,7 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 			continue
 		}
 		command.Samples = append(command.Samples, state.NewRevokedSample(&k))
-		if c.Node.EncodingVersion() >= state.RecordingWithdrawals { // C25
-			command.Digests = append(command.Digests, k.Digest)
-		}
+		command.Digests = append(command.Digests, k.Digest)
 	}
 
 	return nil

@@ -253,11 +253,6 @@ func Describe(d *state.Deletion, purgedUpTo int) api.Deletion {
 		out.Unfinished = "garbage collection cannot rewrite " + humanize.List(d.SetAside) + "; hone lake gc says why"
 	}
 
-	if d.Kind == state.DeleteAssets { // clients of earlier releases do not know this kind
-		out.Kind = string(state.DeleteSamples)
-		out.Name = "assets"
-	}
-
 	for _, v := range d.Datasets {
 		out.Datasets = append(out.Datasets, v.String())
 	}
@@ -404,7 +399,7 @@ func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion,
 		}
 
 		rows := string(table)
-		if table == "" || table == allTables {
+		if table == "" {
 			rows = "rows"
 		}
 		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted", rows, request.Space)

@@ -11,9 +11,6 @@ import (
 
 // The rows about one person are in several tables, and not all of them have the person's group as it was posted.
 
-// allTables selects everything about some examples or groups. Clients of 0.7 send it as api.DeleteRows.Table.
-const allTables = "all"
-
 var (
 	mentionsGroup   = regexp.MustCompile(`(?i)\bgroup\b`)
 	mentionsSubject = regexp.MustCompile(`(?i)\b(group|example|sample)\b`)
@@ -74,9 +71,6 @@ func (c *routes) addMatches(
 	}
 	if table == "" {
 		return c.addByDefault(ctx, command, space, schema, where)
-	}
-	if table == allTables {
-		return c.addSubject(ctx, command, space, schema, where)
 	}
 	if table == loop.ObservationParts {
 		where = observationCondition(schema, where)

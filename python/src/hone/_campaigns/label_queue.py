@@ -43,9 +43,8 @@ def request_labels(
         "classes": list(by_name("classes", classes)),
         "random": operator.index(random),
         "expires_in": expires,
+        "boxes": bool(boxes),
     }
-    if boxes:  # a server of 0.7 does not know the field
-        body["boxes"] = True
     if not body["examples"] and not random:  # a night on which the job is sure of every example
         return {"name": body["name"], "total": 0, "open": 0, "examples": []}
 

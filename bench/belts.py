@@ -1,1 +1,0 @@
-tagging/belts.py

@@ -1,1 +1,0 @@
-gates/camera.py

@@ -1,1 +1,0 @@
-tagging/tagging.py
