@@ -7,7 +7,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,6 +35,10 @@ var assetColumns = []sqlColumn{
 	varcharColumn("source", "Where it came from; NULL if unknown."),
 	varcharColumn("license", "Its licence, as an SPDX expression."),
 	varcharColumn("attribution", "The credit that exports carry; NULL without one."),
+	varcharColumn("owner", "The owner of the token that imported it; NULL without one.").from("nullif($3::VARCHAR, '')"),
+	varcharColumn("visibility",
+		"private to its owner, or public. NULL if it was imported before version 0.9, and every token can read it.").
+		from("nullif($4::VARCHAR, '')"),
 	timestampColumn("imported_at", "When it was imported.").from("make_timestamptz($2::BIGINT)"),
 	{
 		name:       "_fingerprint",
@@ -89,7 +92,7 @@ var assetTables = []sqlTable{
 var assetsView = sqlTable{
 	name:    "assets",
 	view:    true,
-	comment: "The asset catalogue: one row per name.",
+	comment: "The asset catalogue: one row per name among the public assets, and among each owner's private ones.",
 	columns: slices.Concat(assetColumns, []sqlColumn{
 		viewColumn("thumbnail", "Whether it has a thumbnail."),
 		viewColumn("withdrawn", "Whether it is withdrawn. The queries of spaces leave such assets out."),
@@ -120,7 +123,7 @@ func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 
 	// An import is a list in the lake, with one JSON object per asset. Build the read_json call that parses it ($1 is
 	// its path), and the mapping from its fields to the table's columns.
-	// $2 is the time of the import: see the column imported_at.
+	// $2, $3 and $4 are the values of the columns imported_at, owner and visibility.
 	var m columnMapping
 	types := "content: " + literal(addressType) + ", thumbnail: " + literal(addressType) + ", fingerprint: 'VARCHAR'"
 	for _, column := range assetVersionsTable.columns {
@@ -129,14 +132,27 @@ func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 	}
 
 	list := "read_json($1, format = 'newline_delimited', columns = {" + types + "})"
-	return b.readList(ctx, &c.Assets.Import.List, func(path string) (sql.Result, error) {
-		if err := b.exec(ctx, queries.Text("delete_reimported_assets", list), path); err != nil {
-			return nil, err
+	imported := c.Assets.Import
+	visibility := imported.EffectiveVisibility()
+	isReplaced := queries.Text("has_names_of_import", imported.Owner, imported.PrivateTo())
+	isReimported := isReplaced
+	if imported.Visibility != "" {
+		isReimported += " OR " + queries.Text("may_change_visibility", imported.Owner)
+	}
+
+	return b.readList(ctx, &imported.List, func(path string) (int64, error) {
+		if err := b.exec(ctx, queries.Text("delete_reimported_assets", list, isReimported), path); err != nil {
+			return 0, err
 		}
-		if err := b.exec(ctx, queries.Text("mark_replaced_assets", list), path); err != nil {
-			return nil, err
+		if err := b.exec(ctx, queries.Text("mark_replaced_assets", list, isReplaced), path); err != nil {
+			return 0, err
 		}
-		return b.conn.ExecContext(ctx, m.insertSQL("asset_versions", list), path, c.At)
+
+		// An import that belongs in another file only removes the rows that it supersedes from this one.
+		if !b.scope.holdsAssetsOf(imported.PrivateTo()) {
+			return imported.List.Rows, nil
+		}
+		return rowsAffected(b.conn.ExecContext(ctx, m.insertSQL("asset_versions", list), path, c.At, imported.Owner, visibility))
 	})
 }
 
@@ -145,31 +161,31 @@ func (b *batch) insertSpaceAssets(ctx context.Context, s *loop.Space) error {
 	if s.Assets == nil {
 		return nil
 	}
-	return b.readList(ctx, (*loop.Object)(s.Assets), func(path string) (sql.Result, error) {
-		return b.conn.ExecContext(ctx, queries.Text("insert_space_assets"), path, s.Name, s.Version)
+	return b.readList(ctx, (*loop.Object)(s.Assets), func(path string) (int64, error) {
+		return rowsAffected(b.conn.ExecContext(ctx, queries.Text("insert_space_assets"), path, s.Name, s.Version))
 	})
 }
 
 // readList fetches a list of assets, and checks that insert adds a row for each line.
-func (b *batch) readList(ctx context.Context, list *loop.Object, insert func(path string) (sql.Result, error)) error {
+func (b *batch) readList(ctx context.Context, list *loop.Object, insert func(path string) (int64, error)) error {
 	path, done, err := b.parts.Path(ctx, list.Key)
 	if err != nil {
 		return fmt.Errorf("list %s: %w", list.Key, err)
 	}
 	defer done()
 
-	result, err := insert(path)
+	n, err := insert(path)
 	if err != nil {
 		return fmt.Errorf("list %s: %w", list.Key, err)
 	}
-	if n, err := result.RowsAffected(); err != nil || n != list.Rows {
-		return fmt.Errorf("list %s: %d assets, expected %d: %w", list.Key, n, list.Rows, errors.Join(errPart, err))
+	if n != list.Rows {
+		return fmt.Errorf("list %s: %d assets, expected %d: %w", list.Key, n, list.Rows, errPart)
 	}
 	return nil
 }
 
 // Assets returns the name, licence, attribution, source and addresses of the assets with these digests, including
-// replaced ones. Unknown digests are omitted.
+// replaced ones and every owner's private ones. Unknown digests are omitted.
 func (v *View) Assets(
 	ctx context.Context, digests []loop.Digest, atLeast uint64,
 ) (found []loop.StoredAsset, err error) {
@@ -184,13 +200,19 @@ func (v *View) Assets(
 		loop.Asset
 		loop.Address
 		ThumbnailOffset, ThumbnailLength int64
+		PrivateTo                        string
 	}
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
 		rows, err := sqlfile.Scan[assetRow](conn.QueryContext(ctx, queries.Text("stored_assets", condition), arg))
 		for _, row := range rows {
 			// The thumbnail lies in the same object as the content.
 			thumbnail := loop.Address{Key: row.Key, Offset: row.ThumbnailOffset, Length: row.ThumbnailLength}
-			found = append(found, loop.StoredAsset{Asset: row.Asset, Content: row.Address, Thumbnail: thumbnail})
+			found = append(found, loop.StoredAsset{
+				Asset:     row.Asset,
+				Content:   row.Address,
+				Thumbnail: thumbnail,
+				PrivateTo: row.PrivateTo,
+			})
 		}
 		return err
 	})
@@ -205,6 +227,9 @@ func (v *View) Assets(
 func (v *View) AssetPage(ctx context.Context, q api.ListQuery, atLeast uint64) (page api.AssetPage, err error) {
 	const searched = "concat_ws(' ', name, kind, license, tags::VARCHAR, attributes::VARCHAR)"
 	condition := "true"
+	if scope := v.scope(ctx); scope != nil {
+		condition = queries.Text("is_visible_asset", scope.Owners)
+	}
 	var args []any
 	for word := range strings.FieldsSeq(q.Search) {
 		condition += " AND contains(lower(" + searched + "), lower(?))"

@@ -25,21 +25,41 @@ JOIN main.space_assets listed
 	ON listed.space = rounds.space AND listed.version = rounds.space_version AND listed._slot = drawn._slot
 
 -- name: insert_withdrawals
--- One row for each digest of a withdrawal.
+-- One row for each digest of a withdrawal, unless the asset is private to readers of another file.
 INSERT INTO asset_withdrawals
-SELECT unnest(?::VARCHAR[]), ?, nullif(?, ''), nullif(?, ''), make_timestamptz(?::BIGINT)
+SELECT digest, $2, nullif($3, ''), nullif($4, ''), make_timestamptz($5::BIGINT)
+FROM (SELECT unnest($1::VARCHAR[]) AS digest)
+WHERE digest IN (SELECT digest FROM asset_versions)
 
--- name: delete_reimported_assets(list)
+-- name: has_names_of_import(owner, private_to)
+-- The assets whose names an import takes. A private import takes those of its owner's private assets. A public one takes
+-- those of the public assets too.
+-- within: FROM asset_versions WHERE {}
+CASE WHEN visibility = 'private' THEN owner = $owner ELSE $private_to = '' END
+
+-- name: may_change_visibility(owner)
+-- The assets whose visibility an owner may change, by importing their content again.
+-- within: FROM asset_versions WHERE {}
+(visibility IS NULL OR owner = $owner)
+
+-- name: is_visible_asset(owners)
+-- within: FROM assets WHERE {}
+-- example: owners = ['vision']
+(visibility IS DISTINCT FROM 'private' OR list_contains($owners, owner))
+
+-- name: delete_reimported_assets(list, condition)
 -- Deletes the old description of content that is imported again.
+-- example: condition = {may_change_visibility}
 DELETE FROM asset_versions stored
-USING {list} imported
-WHERE stored.name = imported.name AND stored.digest = imported.digest
+USING (SELECT name, digest FROM {list}) imported
+WHERE stored.name = imported.name AND stored.digest = imported.digest AND ({condition})
 
--- name: mark_replaced_assets(list)
+-- name: mark_replaced_assets(list, condition)
 -- Marks the other contents of the imported names.
+-- example: condition = {has_names_of_import}
 UPDATE asset_versions
 SET replaced = true
-WHERE NOT replaced AND name IN (SELECT name FROM {list})
+WHERE NOT replaced AND name IN (SELECT name FROM {list}) AND {condition}
 
 -- name: insert_space_assets
 -- Inserts the list at path $1 as the assets of version $3 of space $2.
@@ -66,10 +86,11 @@ SELECT
 	coalesce(source, '') AS source,
 	_content.*,
 	coalesce(_thumbnail."offset", 0) AS thumbnail_offset,
-	coalesce(_thumbnail.length, 0) AS thumbnail_length
+	coalesce(_thumbnail.length, 0) AS thumbnail_length,
+	CASE WHEN visibility = 'private' THEN owner ELSE '' END AS private_to
 FROM asset_versions
 WHERE {condition}
-ORDER BY name, digest
+ORDER BY name, digest, private_to
 
 -- name: matching_assets(condition)
 -- example: condition = true
@@ -79,8 +100,8 @@ WHERE {condition}
 
 -- name: asset_page(matching_assets, limit, offset)
 -- One page of assets, as a JSON list.
-SELECT to_json(coalesce(list(page ORDER BY name), []))::VARCHAR
-FROM ({matching_assets} ORDER BY name LIMIT $limit OFFSET $offset) page
+SELECT to_json(coalesce(list(page ORDER BY name, visibility, owner), []))::VARCHAR
+FROM ({matching_assets} ORDER BY name, visibility, owner LIMIT $limit OFFSET $offset) page
 
 -- name: samples_containing(kept_samples, schema)
 -- The samples that contain any of the assets $1, in campaign $2 or, if that is empty, in any campaign.

@@ -16,7 +16,7 @@ import (
 	"hone/loop"
 )
 
-// Scope limits a reader to some of the spaces (C39).
+// Scope limits a reader to some of the spaces and assets (C39).
 //
 // SQL can name any table of its database, and read its statistics. The queries of a limited reader therefore run on
 // copies of the view that never had the other spaces.
@@ -28,6 +28,8 @@ type Scope struct {
 	Sequence uint64
 	// Public are those of Spaces that every audience sees, sorted. Audiences share one copy of them.
 	Public []string
+	// Owners are those whose private assets the audience sees. They are the same for all scopes of an audience.
+	Owners []string
 	// Records replaces Options.Records.
 	Records func() loop.Records
 
@@ -50,11 +52,12 @@ func (s *Scope) subscopes() []*Scope {
 	private := &Scope{
 		Audience: s.Audience,
 		Spaces:   without(s.Spaces, s.Public),
+		Owners:   s.Owners,
 		Sequence: s.Sequence,
 		lag:      s.lag,
 		private:  true,
 	}
-	if len(private.Spaces) == 0 {
+	if len(private.Spaces) == 0 && len(private.Owners) == 0 {
 		return []*Scope{public}
 	}
 
@@ -93,6 +96,17 @@ func (s *Scope) excludes(space string) bool {
 	return !found
 }
 
+// holdsAssetsOf reports whether the scope's file has the assets that are private to an owner or, for "", the public ones.
+func (s *Scope) holdsAssetsOf(owner string) bool {
+	if s == nil {
+		return true
+	}
+	if owner == "" {
+		return !s.private // the public copy has them
+	}
+	return slices.Contains(s.Owners, owner)
+}
+
 // equal reports whether two scopes of one audience have the same spaces.
 func (s *Scope) equal(other *Scope) bool { return s == nil || slices.Equal(s.Spaces, other.Spaces) }
 
@@ -129,8 +143,6 @@ func (b *batch) skips(c *loop.Change) bool {
 	switch {
 	case b.scope == nil:
 		return false
-	case c.Assets != nil:
-		return b.scope.private // the public copy has them
 	case c.Space != nil:
 		skippedFirstVersion := c.Space.Version > 1 && b.spaces[c.Space.Name] == nil
 		return b.scope.excludes(c.Space.Name) || skippedFirstVersion

@@ -63,6 +63,14 @@ func (c Caller) Owns(owner string) bool {
 	return len(c.Owners) == 0 || slices.Contains(c.Owners, owner)
 }
 
+// Owner returns the owner to whom the caller's new resources belong, or "".
+func (c Caller) Owner() string {
+	if len(c.Owners) == 0 {
+		return ""
+	}
+	return c.Owners[0]
+}
+
 // The values of Identity.Authentication.
 const (
 	AuthenticationOff      = "off"
@@ -75,6 +83,7 @@ type Identity struct {
 	Caller
 	Authentication string   `json:"authentication" enum:"off,log,enforce" doc:"Whether the server has no tokens, only logs what it would refuse, or refuses it"`
 	Operations     []string `json:"operations" doc:"The IDs of the operations in /openapi.json that the role allows"`
+	SingleUser     bool     `json:"single_user,omitempty" doc:"Whether a server without tokens accepts only the user who runs it, and root"`
 	SingleSignOn   bool     `json:"single_sign_on,omitempty" doc:"Whether people can sign in through an identity provider"`
 }
 

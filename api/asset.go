@@ -25,8 +25,9 @@ const (
 
 // AssetsImported is the response to POST /v1/assets.
 type AssetsImported struct {
-	Assets   int    `json:"assets"`
-	Sequence uint64 `json:"sequence" doc:"Queries at this sequence have the assets"`
+	Assets    int    `json:"assets"`
+	Sequence  uint64 `json:"sequence" doc:"Queries at this sequence have the assets"`
+	PrivateTo string `json:"private_to,omitempty" doc:"The owner to whom the assets are private"`
 }
 
 // WithdrawAssets is the body of POST /v1/assets/withdraw.
@@ -76,8 +77,10 @@ type UsedAsset struct {
 // CatalogueAsset is a row of the SQL view assets.
 type CatalogueAsset struct {
 	loop.Asset
-	Thumbnail bool `json:"thumbnail" doc:"Whether it has a thumbnail"`
-	Withdrawn bool `json:"withdrawn"`
+	Thumbnail  bool   `json:"thumbnail" doc:"Whether it has a thumbnail"`
+	Withdrawn  bool   `json:"withdrawn"`
+	Owner      string `json:"owner,omitempty" doc:"The owner of the token that imported it"`
+	Visibility string `json:"visibility,omitempty" doc:"private to its owner, or public. An asset without a visibility is public"`
 }
 
 // AssetPage is the response to GET /v1/assets.
@@ -91,8 +94,15 @@ func (c *Client) AssetPage(ctx context.Context, q ListQuery) (AssetPage, error) 
 	return get[AssetPage](ctx, c, "/v1/assets", q.values())
 }
 
-// ImportAssets adds a batch of assets to the catalogue. Repeating it changes nothing.
+// ImportAssets adds a batch of assets to the catalogue. Repeating it changes nothing. The assets are private to the
+// owner of the client's token, if it has one.
 func (c *Client) ImportAssets(ctx context.Context, batch io.ReadSeeker) (AssetsImported, error) {
+	return c.ImportAssetsAs(ctx, batch, "")
+}
+
+// ImportAssetsAs is [Client.ImportAssets] with a visibility: [loop.PrivateAssets], [loop.PublicAssets], or "" for the
+// default.
+func (c *Client) ImportAssetsAs(ctx context.Context, batch io.ReadSeeker, visibility string) (AssetsImported, error) {
 	open, size, err := reopen(batch)
 	if err != nil {
 		return AssetsImported{}, err
@@ -101,6 +111,7 @@ func (c *Client) ImportAssets(ctx context.Context, batch io.ReadSeeker) (AssetsI
 	return do[AssetsImported](ctx, c, request{
 		method: http.MethodPost,
 		path:   "/v1/assets",
+		query:  withOptional(url.Values{}, "visibility", visibility),
 		header: http.Header{"Content-Type": {"application/x-tar"}},
 		body:   open,
 		size:   size,

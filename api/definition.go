@@ -14,7 +14,7 @@ type Put struct {
 	Version int    `json:"version" example:"1"`
 	Created bool   `json:"created" doc:"Whether this request created the version; false if identical content was already stored"`
 	Assets  string `json:"assets,omitempty" doc:"For a space that draws assets: a line for each such factor, with their number"`
-	Warning string `json:"warning,omitempty" doc:"For a campaign: why outcomes may not steer it. For a space: replaced fitted shares, and renamed levels"`
+	Warning string `json:"warning,omitempty" doc:"For a campaign: why outcomes may not steer it. For a space: replaced fitted shares, renamed levels, and that it has become private"`
 }
 
 // Definition is a space or policy as its author wrote it.
@@ -27,7 +27,8 @@ type Definition struct {
 	Settings string `json:"settings,omitempty" doc:"For a policy: a YAML document with every setting in effect"`
 	// At is in RFC 3339, UTC.
 	At string `json:"at,omitempty" example:"2026-01-02T15:04:05Z" doc:"When the version was created"`
-	// CameraSpace is set only for a space.
+	// PrivateTo and CameraSpace are set only for a space.
+	PrivateTo   string `json:"private_to,omitempty" doc:"The owner to whom the space is private, by its document or by real data"`
 	CameraSpace string `json:"camera_space,omitempty" doc:"The name for this space with a fitted camera, if an unrelated space has taken NAME_camera"`
 }
 

@@ -56,6 +56,9 @@ type Options struct {
 	Join func(group context.Context, requests []context.Context) context.Context
 	// ExpectsNewLevels reports whether the outcomes of a space may have values for which it has no level. It may be nil.
 	ExpectsNewLevels func(space string) bool
+	// AdmitRealData is called before real rows are committed (C39). Its error refuses the post, and its note goes to
+	// the client. It may be nil.
+	AdmitRealData func(ctx context.Context, space string) (note string, err error)
 	// Logger receives server-side errors. Default: discard them.
 	Logger *slog.Logger
 

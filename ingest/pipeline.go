@@ -19,6 +19,7 @@ import (
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/correction"
+	"hone/loop/evidence"
 )
 
 // This file takes a post of any kind from its request to its receipt.
@@ -80,7 +81,11 @@ func (in *Ingest) processPost(
 	// A post of outcomes with observed_by is committed twice: as outcomes, and as observations of its real examples.
 	// For any other post, observations is empty.
 	observations := b.examplesAsObservations(post.EvalSet, time.Now())
-	warning := b.warnings()
+	note, err := in.admit(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	warning := strings.TrimSpace(b.warnings() + "\n" + note)
 
 	handedOver = true
 	posted, err := in.commitPost(ctx, post, b, observations, body)
@@ -102,6 +107,18 @@ func (in *Ingest) processPost(
 		posted.Warning = strings.TrimSpace(posted.Warning + "\n" + warning)
 	}
 	return &posted, nil
+}
+
+// admit asks Options.AdmitRealData about a post that has real rows.
+func (in *Ingest) admit(ctx context.Context, b *builder) (note string, err error) {
+	isReal := b.isObservations()
+	for i := 0; i < len(b.outcomes) && !isReal; i++ {
+		isReal = b.outcomes[i].Origin == evidence.Real
+	}
+	if !isReal || in.AdmitRealData == nil {
+		return "", nil
+	}
+	return in.AdmitRealData(ctx, b.space.Name)
 }
 
 // submission commits the rows of one request, in one or more steps.

@@ -49,6 +49,8 @@ type StoredAsset struct {
 	Asset
 	Content   Address `json:"content"`
 	Thumbnail Address `json:"thumbnail,omitzero"`
+	// PrivateTo is [AssetImport.PrivateTo] of its import.
+	PrivateTo string `json:"-"`
 }
 
 // ListedAsset is one line of a space's [AssetList]. It has what a worker needs; licences stay in the catalogue,
@@ -79,6 +81,32 @@ type AssetChange struct {
 type AssetImport struct {
 	List Object `json:"list"`
 	Pack Object `json:"pack"`
+	// Owner is that of the importer's token. Visibility is PrivateAssets, PublicAssets, or "" if the import states none.
+	Owner      string `json:"owner,omitempty"`
+	Visibility string `json:"visibility,omitempty"`
+}
+
+// The visibilities of assets (C39). The public assets, and the private assets of each owner, have names of their own.
+const (
+	PrivateAssets = "private"
+	PublicAssets  = "public"
+)
+
+// EffectiveVisibility returns the visibility of the import's assets. It is "" for the stored imports that have neither
+// an owner nor a visibility, whose assets every token can read.
+func (i *AssetImport) EffectiveVisibility() string {
+	if i.Visibility == "" && i.Owner != "" {
+		return PrivateAssets
+	}
+	return i.Visibility
+}
+
+// PrivateTo returns the owner to whom the import's assets are private, or "".
+func (i *AssetImport) PrivateTo() string {
+	if i.EffectiveVisibility() == PrivateAssets {
+		return i.Owner
+	}
+	return ""
 }
 
 // AssetWithdrawal ends the use of assets: no new space draws them, and no worker generates a sample with them (C37).

@@ -14,10 +14,12 @@ import (
 
 // excludeOtherUsers limits a server without tokens, which listens on loopback, to its own user and to root (C33).
 func (p *process) excludeOtherUsers(peers *replica.Peers, log *slog.Logger) {
+	p.isSingleUser = true
 	restrict := func(listener net.Listener, refusal string) net.Listener {
 		restricted, err := sameuser.Restrict(listener, refusal)
 		if err != nil {
 			log.Warn("every user of this machine has full access; to require tokens, pass --secure", "error", err)
+			p.isSingleUser = false
 			return listener
 		}
 		return restricted

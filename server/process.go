@@ -41,6 +41,8 @@ type process struct {
 	listener, flightListener net.Listener
 	hostCheck                *httpapi.OriginGuard
 	secure                   *nodeTLS // nil without TLS
+	// isSingleUser is set if the listeners accept only the server's own user, and root.
+	isSingleUser bool
 	// stopStartingServer stops the temporary server that responds with "still starting": see serveStarting.
 	stopStartingServer func()
 	// self is the server's client of its own API, and url its advertised address.
@@ -243,7 +245,18 @@ func (p *process) serve(
 		Logger:     o.Logger,
 	})
 
+	// reader serves the components that exist before the routes do.
+	reader := route.NewServer(route.Options{
+		Coordinator:    coord,
+		Gates:          pool,
+		Samples:        current,
+		TrustedQueries: queries{View: view, internal: true},
+		Problems:       nodeProblems(view, disk, coord),
+		Logger:         o.Logger,
+	})
+
 	ingestOptions := ingest.Options{
+		AdmitRealData:    reader.AdmitRealData,
 		ExpectsNewLevels: coord.ExpectsNewLevels,
 
 		Spaces:  coord,
@@ -261,16 +274,11 @@ func (p *process) serve(
 	mux := http.NewServeMux()
 	requests := httpapi.NewRequestLog(o.Logger)
 	guard := newGuard(coord, store, p.secure, o.Dir, o.AuditLog, o.Logger)
+	guard.SingleUser = p.isSingleUser
 	operatorToken := newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
 	routes := httpapi.NewAPI(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
 
-	attentionItems := attention.NewSource(route.NewServer(route.Options{
-		Coordinator: coord,
-		Gates:       pool,
-		Samples:     current,
-		Problems:    nodeProblems(view, disk, coord),
-		Logger:      o.Logger,
-	}))
+	attentionItems := attention.NewSource(reader)
 	webhooks := webhook.New(webhook.Options{Leader: coord, Log: node, Items: attentionItems.List, Logger: o.Logger})
 
 	judge := experiments.NewJudge(node, queries{View: view}, o.Logger)

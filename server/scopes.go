@@ -3,13 +3,13 @@ package server
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"hone/analytics"
 	"hone/coordinator"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/server/alerts"
@@ -19,7 +19,7 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// scope returns the spaces that a request's caller may see, or nil if it sees all (C39).
+// scope returns the spaces and assets that a request's caller may see, or nil if it sees all (C39).
 func (w *lateCoordinator) scope(ctx context.Context) (scope *analytics.Scope) {
 	w.Node().View(func(s *state.State) { scope = scopeOf(s, route.AccessOf(ctx).CanSee) })
 	if scope != nil {
@@ -56,8 +56,8 @@ func (w *lateCoordinator) recordsFor(ctx context.Context) (r loop.Records) {
 	return r
 }
 
-// scopeOf returns a reader's scope without its records, or nil if it sees all spaces. Readers that see the private
-// spaces of the same owners are one audience. The owner of a public space is "".
+// scopeOf returns a reader's scope without its records, or nil if it sees everything. Readers that see the private
+// data of the same owners are one audience. The owner of a public space is "".
 func scopeOf(s *state.State, canSee func(owner string) bool) *analytics.Scope {
 	scope := &analytics.Scope{Sequence: s.Sequence()}
 	var owners []string
@@ -75,12 +75,14 @@ func scopeOf(s *state.State, canSee func(owner string) bool) *analytics.Scope {
 			owners = append(owners, owner)
 		}
 	}
-	if len(scope.Spaces) == len(all) {
+
+	withAssets := lists.Filter(s.OwnersOfPrivateAssets(), canSee)
+	if len(scope.Spaces) == len(all) && len(withAssets) == len(s.OwnersOfPrivateAssets()) {
 		return nil
 	}
 
-	slices.Sort(owners)
-	scope.Audience = fmt.Sprintf("%q", slices.Compact(owners))
+	scope.Owners = lists.SortedKeys(lists.Set(append(owners, withAssets...)))
+	scope.Audience = fmt.Sprintf("%q", scope.Owners)
 	return scope
 }
 

@@ -40,20 +40,23 @@ type FrozenSpace struct {
 	List []byte
 	// Note has a line for each factor, with the number of its assets.
 	Note string
+	// DrawsPrivateAssets is set if a query has selected a private asset.
+	DrawsPrivateAssets bool
 }
 
 // assetRow is a row of an asset query: an asset, and its levels of the matched factors, which are nil if unknown. cell
 // is the number of the cell that these levels put it in, or -1 if there is none.
 type assetRow struct {
 	loop.Asset
-	Levels []*string `json:"levels"`
-	cell   int
+	Levels    []*string `json:"levels"`
+	IsPrivate bool      `json:"is_private"`
+	cell      int
 }
 
 // FreezeAssets parses a space that draws assets, and runs its queries with run, which returns rows as NDJSON. A factor
 // that names no levels, matches no other factor and has few assets gets a level for each. It is an error if a
-// scenario could have no asset (C37).
-func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSpace, error) {
+// scenario could have no asset (C37). The queries select among the public assets, and the private ones of owner.
+func FreezeAssets(doc []byte, owner string, run func(query string) ([]byte, error)) (*FrozenSpace, error) {
 	space, err := ParseSpace(doc)
 	if err != nil {
 		return nil, err
@@ -73,9 +76,12 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 			continue
 		}
 
-		results[f], err = runAssetQuery(q, run)
+		results[f], err = runAssetQuery(q, owner, run)
 		if err != nil {
 			return nil, locate(f, err)
+		}
+		if slices.ContainsFunc(results[f], func(row assetRow) bool { return row.IsPrivate }) {
+			out.DrawsPrivateAssets = true
 		}
 		if len(q.Match) > 0 || len(results[f]) > MaxAssetLevels {
 			continue
@@ -115,10 +121,12 @@ var sqlFiles embed.FS
 var queries = sqlfile.MustParse(sqlFiles)
 
 // runAssetQuery returns the assets that a query matches: at least one, or an error.
-func runAssetQuery(q *loopspace.AssetQuery, run func(query string) ([]byte, error)) (rows []assetRow, err error) {
+func runAssetQuery(
+	q *loopspace.AssetQuery, owner string, run func(query string) ([]byte, error),
+) (rows []assetRow, err error) {
 	// m.Level is the user's SQL for an asset's level of a matched factor. The newline ends any comment in it.
 	levels := lists.Map(q.Match, func(m loopspace.AssetMatch) string { return "(" + m.Level + "\n)::VARCHAR" })
-	result, err := run(queries.Text("matching_assets", strings.Join(levels, ", "), q.Where))
+	result, err := run(queries.Text("matching_assets", strings.Join(levels, ", "), q.Where, owner))
 	if err != nil {
 		return nil, err
 	}

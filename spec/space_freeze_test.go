@@ -47,7 +47,7 @@ func TestFewAssetsBecomeLevels(t *testing.T) {
 		`{description: größer, name: s, factors: [{name: item, assets: "true"}]}`,
 		`{"description":"größer","name":"s","factors":[{"name":"item","assets":{"where":"true"}}]}`,
 	} {
-		frozen, err := FreezeAssets([]byte(doc), catalogue(2))
+		frozen, err := FreezeAssets([]byte(doc), "", catalogue(2))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +57,7 @@ func TestFewAssetsBecomeLevels(t *testing.T) {
 		if !isSameSpace || !slices.Equal(loopspace.LevelNames(&parsed.Factors[0]), []string{"é: a0", "é: a1"}) {
 			t.Errorf("%v: the document is\n%s", err, frozen.Document)
 		}
-		many, err := FreezeAssets([]byte(doc), catalogue(MaxAssetLevels+1))
+		many, err := FreezeAssets([]byte(doc), "", catalogue(MaxAssetLevels+1))
 		if err != nil || string(many.Document) != doc || many.Space.Factors[0].Level(loopspace.AnyAsset) != 0 {
 			t.Errorf("with many assets: %v", err)
 		}
@@ -72,7 +72,7 @@ factors:
 
 // C37: every scenario has an asset with its levels; the assets of a cell are equally likely, and take turns over attempts.
 func TestDrawnAssetsAgreeWithTheirScenarioC37(t *testing.T) {
-	frozen, err := FreezeAssets(fmt.Appendf(nil, matching, "", ""), catalogue(40, inTurn("glass", "metal", "wood", "stone")))
+	frozen, err := FreezeAssets(fmt.Appendf(nil, matching, "", ""), "", catalogue(40, inTurn("glass", "metal", "wood", "stone")))
 	if err != nil || frozen.Space.Validate() != nil || !strings.Contains(frozen.Note, "30 assets; 10 more") {
 		t.Fatal(err, frozen)
 	}
@@ -118,7 +118,7 @@ func TestScenariosWithoutAssetsAreRejected(t *testing.T) {
 		{9, `, levels: ["é: a0", other]`, `constraints: [{when: {item: "é: a0"}, require: {material: glass}}]`, ""},
 		{9, ", levels: [any, other]", "", "stands alone"},
 	} {
-		_, err := FreezeAssets(fmt.Appendf(nil, matching, x.levels, x.constraints), catalogue(x.assets, inTurn("glass", "metal", "wood")))
+		_, err := FreezeAssets(fmt.Appendf(nil, matching, x.levels, x.constraints), "", catalogue(x.assets, inTurn("glass", "metal", "wood")))
 		if (err == nil) != (x.want == "") || err != nil && !strings.Contains(err.Error(), x.want) {
 			t.Errorf("%+v: %v", x, err)
 		}
@@ -149,7 +149,7 @@ func BenchmarkDecideAssets(b *testing.B) {
 				doc += fmt.Sprintf("{name: f%d, levels: [l0, l1, l2, l3, l4, l5]}, ", f)
 			}
 
-			frozen, err := FreezeAssets([]byte(doc+x.factor+"]}"), x.run)
+			frozen, err := FreezeAssets([]byte(doc+x.factor+"]}"), "", x.run)
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -86,6 +86,9 @@ func writeAssets(w io.Writer, assets []api.CatalogueAsset) {
 		for _, name := range lists.SortedKeys(a.Attributes) {
 			labels = append(labels, name+"="+a.Attributes[name])
 		}
+		if a.Visibility == loop.PrivateAssets {
+			a.Name += " (private to " + a.Owner + ")"
+		}
 		if a.Withdrawn {
 			a.Name += " (withdrawn)"
 		}

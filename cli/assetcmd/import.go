@@ -62,6 +62,8 @@ Examples:
 				"any licence"),
 			flags.StringWithDefault("extent", "0.001..1000",
 				"reject models whose longest side is outside this `RANGE` of metres"),
+			flags.OptionalString("visibility", "make the assets private to your token's owner, or public, as `VISIBILITY`",
+				"private if the token has an owner"),
 			flags.Bool("keep-similar", "accept near duplicates of images and texts"),
 			&cli.FloatFlag{Name: "max-size", Value: 8, Usage: "give up a download after `GIB`"},
 			flags.Duration("timeout", 30*time.Minute, "give up a download after `TIME`"),
@@ -78,6 +80,7 @@ func importOptions(cmd *cli.Command) (*importer.Options, error) {
 		Allowed:     cmdutil.SplitList(cmd.String("allow-license")),
 		KeepSimilar: cmd.Bool("keep-similar"),
 		DryRun:      cmd.Bool("dry-run"),
+		Visibility:  cmd.String("visibility"),
 		Defaults: loop.Asset{
 			Name:        cmd.String("prefix"),
 			Kind:        cmd.String("kind"),
@@ -109,6 +112,8 @@ func importOptions(cmd *cli.Command) (*importer.Options, error) {
 		return nil, usage.Errorf("--extent is LOW..HIGH in metres, such as 0.01..5, not %q", cmd.String("extent"))
 	case cmd.IsSet("kind") && !slices.Contains(loop.AssetKinds, o.Defaults.Kind):
 		return nil, usage.Errorf("--kind is one of %s, not %q", humanize.List(loop.AssetKinds), o.Defaults.Kind)
+	case cmd.IsSet("visibility") && o.Visibility != loop.PrivateAssets && o.Visibility != loop.PublicAssets:
+		return nil, usage.Errorf("--visibility is private or public, not %q", o.Visibility)
 	case !(maxGiB > 0 && maxGiB <= loop.MaxAssetBytes>>30) || cmd.Duration("timeout") <= 0:
 		return nil, usage.Errorf("--max-size is above 0 and at most %d, and --timeout more than 0s",
 			loop.MaxAssetBytes>>30)
@@ -189,6 +194,11 @@ func runImport(ctx context.Context, cmd *cli.Command, path string) error {
 	}
 	if err := cmdutil.Show(cmd, result, func(w io.Writer) { writeResult(w, &result, o.DryRun) }); err != nil {
 		return err
+	}
+
+	if result.PrivateTo != "" {
+		cmdutil.Notef(cmd, "The assets are private to %s. To share them, repeat the import with --visibility public.",
+			result.PrivateTo)
 	}
 
 	isFailure := func(r importer.Rejection) bool { return r.Gate != importer.GateDuplicate }

@@ -1,6 +1,7 @@
 package spacecmd
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"math"
@@ -38,7 +39,12 @@ func spaceWithAssets(
 		return nil, nil, invalid.Errorf(path, "the space draws assets, which are on a server: %s", err)
 	}
 
-	frozen, err := spec.FreezeAssets(text, func(query string) ([]byte, error) {
+	caller, err := client.Whoami(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	frozen, err := spec.FreezeAssets(text, cmp.Or(space.Owner, caller.Owner()), func(query string) ([]byte, error) {
 		rows, err := client.SQLRows(ctx, query, status.Sequence, api.NDJSON)
 		if err != nil {
 			return nil, err

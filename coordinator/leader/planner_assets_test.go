@@ -22,7 +22,7 @@ func spaceOfDocuments(t *testing.T, n int, rest string) *loop.Space {
 	t.Helper()
 	doc := "name: s\nfactors:\n- {name: topic, levels: [a, b]}\n- {name: tone, levels: [dry, warm]}\n" +
 		"- name: document\n  assets:\n    where: 'true'\n" + rest
-	frozen, err := spec.FreezeAssets([]byte(doc), func(string) (lines []byte, _ error) {
+	frozen, err := spec.FreezeAssets([]byte(doc), "", func(string) (lines []byte, _ error) {
 		for i := range n {
 			name := fmt.Sprint("d", i)
 			row := struct {

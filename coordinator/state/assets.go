@@ -19,6 +19,10 @@ func (AssetsChanged) event() {}
 type assetIndex struct {
 	// lists are the keys of the imports' lists, oldest first.
 	lists []string
+	last  *loop.AssetImport
+	// privateOwners are the owners of private imports. lacksVisibility is set if some import has no visibility.
+	privateOwners   []string
+	lacksVisibility bool
 	// withdrawals lists the withdrawals in order. withdrawn maps each of their assets to whether its samples are
 	// withdrawn too.
 	withdrawals []*loop.AssetWithdrawal
@@ -42,7 +46,10 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 		}
 
 		// A repeat of the last import adds no change.
-		if n := len(s.assets.lists); n == 0 || imported.List.Key != s.assets.lists[n-1] {
+		last := s.assets.last
+		isRepeat := last != nil && imported.List.Key == last.List.Key &&
+			imported.Owner == last.Owner && imported.Visibility == last.Visibility
+		if !isRepeat {
 			s.addChange(loop.Change{Assets: c})
 		}
 	case len(withdrawal.Digests) == 0 || len(withdrawal.Digests) > loop.MaxWithdrawnAssets:
@@ -73,6 +80,13 @@ func (s *State) deriveAssets(c *loop.AssetChange) {
 	if imported := c.Import; imported != nil {
 		s.retainKey(imported.Pack.Key)
 		s.assets.lists = append(s.assets.lists, s.retainKey(imported.List.Key))
+
+		owner := imported.PrivateTo()
+		if owner != "" && !slices.Contains(s.assets.privateOwners, owner) {
+			s.assets.privateOwners = append(s.assets.privateOwners, owner)
+		}
+		s.assets.lacksVisibility = s.assets.lacksVisibility || imported.EffectiveVisibility() == ""
+		s.assets.last = imported
 	}
 
 	if withdrawal := c.Withdrawal; withdrawal != nil {
@@ -107,6 +121,12 @@ func (s *State) AssetWithdrawals() []*loop.AssetWithdrawal { return slices.Clip(
 
 // AssetLists returns the keys of the lists of all imports of assets. The slice must not be modified.
 func (s *State) AssetLists() []string { return slices.Clip(s.assets.lists) }
+
+// OwnersOfPrivateAssets returns the owners who have imported private assets (C39). The slice must not be modified.
+func (s *State) OwnersOfPrivateAssets() []string { return slices.Clip(s.assets.privateOwners) }
+
+// HasAssetsWithoutVisibility reports whether some assets were imported before assets had a visibility.
+func (s *State) HasAssetsWithoutVisibility() bool { return s.assets.lacksVisibility }
 
 // AssetWithdrawn reports whether the asset with a digest is withdrawn.
 func (s *State) AssetWithdrawn(d loop.Digest) bool {

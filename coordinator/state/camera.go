@@ -70,7 +70,7 @@ func (s *State) checkAgainstBase(next *loop.Space) *Refused {
 	}
 
 	owner := s.SpaceOwner(base)
-	followsImport := next.Visibility == "" && s.privateByImport(base) != "" // neither document states a visibility
+	followsImport := next.Visibility == "" && s.privateByRealData(base) != "" // neither document states a visibility
 	switch {
 	case owner != "" && next.Owner != "" && next.Owner != owner:
 		return refused(Conflict, "owner", "space %q is derived from %q, which belongs to %s", next.Name, base, owner).

@@ -29,6 +29,7 @@ type Command struct {
 	Note         *Note         `cbor:"54,keyasint,omitempty"`
 
 	PutSpace          *PutSpace          `cbor:"1,keyasint,omitempty"`
+	HideSpace         *HideSpace         `cbor:"100,keyasint,omitempty"`
 	PutPolicy         *PutPolicy         `cbor:"2,keyasint,omitempty"`
 	CreateCampaign    *CreateCampaign    `cbor:"3,keyasint,omitempty"`
 	RegisterGenerator *RegisterGenerator `cbor:"4,keyasint,omitempty"`
@@ -97,6 +98,9 @@ type PutSpace struct {
 	// Author and Reason may be empty. A retarget always has a reason.
 	Author string `cbor:"4,keyasint,omitempty"`
 	Reason string `cbor:"5,keyasint,omitempty"`
+	// PrivateTo, if set, is the owner whose private assets the version draws. Like real data, they make the space
+	// private.
+	PrivateTo string `cbor:"6,keyasint,omitempty"`
 }
 
 // PutPolicy stores the next version of a policy, like PutSpace. Result: PolicyPut.
@@ -593,7 +597,7 @@ type Import struct {
 	// AwaitedOf, with AnswersOf, is set if the samples are instead the awaited examples of that version: see
 	// [State.Awaited].
 	AwaitedOf int `cbor:"20,keyasint,omitempty"`
-	// PrivateTo, if set, is the owner to whom the import makes its space private: see [State.CheckPrivateImport].
+	// PrivateTo, if set, is the owner to whom the import makes its space private: see [State.CheckHiding].
 	PrivateTo string `cbor:"21,keyasint,omitempty"`
 }
 

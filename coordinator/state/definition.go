@@ -53,6 +53,12 @@ func (s *State) putSpace(c *PutSpace) Event {
 		return *r
 	}
 
+	if c.PrivateTo != "" {
+		if r := s.CheckHiding(space.Name, c.PrivateTo); r != nil {
+			return *r
+		}
+	}
+
 	// c.Next, unless it is 0, is the version that the proposer expects to create.
 	space.Version = len(versions) + 1
 	if c.Next != 0 && c.Next != space.Version {
@@ -60,7 +66,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 			space.Name, space.Version, c.Next)
 	}
 
-	previous := SpaceVersion{YieldsToImports: s.version >= PrivateImports}
+	previous := SpaceVersion{MayBeHidden: s.version >= PrivateImports}
 	if len(versions) > 0 {
 		previous = versions[len(versions)-1]
 	}
@@ -73,9 +79,10 @@ func (s *State) putSpace(c *PutSpace) Event {
 		Author:   c.Author,
 		Reason:   c.Reason,
 
-		ImportedBy:      previous.ImportedBy,
-		YieldsToImports: previous.YieldsToImports,
+		HiddenFor:   previous.HiddenFor,
+		MayBeHidden: previous.MayBeHidden,
 	})
+	s.hide(space.Name, c.PrivateTo)
 	s.addChange(loop.Change{Space: &space})
 	return SpacePut{Name: space.Name, Version: space.Version, Created: true}
 }

@@ -40,13 +40,13 @@ func (s *State) importDataset(c *Import) Event {
 		}
 	}
 	if c.PrivateTo != "" {
-		if rejection := s.CheckPrivateImport(c.Space, c.PrivateTo); rejection != nil {
+		if rejection := s.CheckHiding(c.Space, c.PrivateTo); rejection != nil {
 			return *rejection
 		}
 	}
 
 	s.beginWrite()
-	s.hideByImport(c)
+	s.hide(c.Space, c.PrivateTo)
 	for _, part := range c.Samples {
 		s.addChange(loop.Change{Part: newPart(loop.SampleParts, c.Space, part, nil)})
 	}

@@ -28,7 +28,7 @@ const private = "private"
 
 // PrivateTo returns the owner to whom a resource is private, or "" if it is public or never existed (C39).
 //
-// A space is private by its document, or by an import. A camera's space is private if its base is,
+// A space is private by its document, or by real data. A camera's space is private if its base is,
 // whatever its own document says.
 // A campaign or dataset is private if its space is. Policies, model lines and budgets are in no space: they are private
 // if their owner has a private space, unless a campaign that others may see depends on them.
@@ -38,7 +38,7 @@ func (s *State) PrivateTo(kind, name string) string { return s.privateTo(kind, n
 func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string) string {
 	switch kind {
 	case SpaceKind:
-		owner := cmp.Or(s.declaredPrivateTo(name), s.privateByImport(name))
+		owner := cmp.Or(s.declaredPrivateTo(name), s.privateByRealData(name))
 		if base := s.BaseOf(name); owner == "" && base != "" {
 			owner = s.PrivateTo(SpaceKind, base)
 		}

@@ -143,6 +143,8 @@ func (s *State) apply(c *Command) Event {
 	switch {
 	case c.PutSpace != nil:
 		return s.putSpace(c.PutSpace)
+	case c.HideSpace != nil:
+		return s.hideSpace(c.HideSpace)
 	case c.PutPolicy != nil:
 		return s.putPolicy(c.PutPolicy)
 	case c.CreateCampaign != nil:
@@ -318,7 +320,7 @@ func invariant(holds bool, format string, args ...any) {
 // checkable lists the commands that call [State.beginWrite] before their first write. Deletions have
 // [State.CheckDelete].
 var checkable = []string{
-	"PutSpace", "PutPolicy", "CreateCampaign", "ChangeAssets", "RegisterClasses", "PutCode",
+	"PutSpace", "HideSpace", "PutPolicy", "CreateCampaign", "ChangeAssets", "RegisterClasses", "PutCode",
 	"SealModel", "Publish", "Revoke", "RecordReviews",
 	"SteerCampaign", "ExtendCampaign", "AdoptPolicy", "AdoptSpace",
 	"RetireDataset", "ChangeGates", "ChangeTerms", "ChangeKeys", "SteerWorker",

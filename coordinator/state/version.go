@@ -63,8 +63,11 @@ const (
 	RecordingDeletions = 12
 	// CorrectingResults adds corrections, outcomes that state their capture, and ModelVersion.FirstSealedAt.
 	CorrectingResults = 12
-	// PrivateImports adds Import.PrivateTo, and the ImportedBy and YieldsToImports of a space's versions.
+	// PrivateImports adds Import.PrivateTo, and the HiddenFor and MayBeHidden of a space's versions.
 	PrivateImports = 13
+
+	// PrivateRealData adds HideSpace, PutSpace.PrivateTo, and the Owner and Visibility of an import of assets.
+	PrivateRealData = 14
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -104,6 +107,13 @@ func checkVersion(what string, version byte, known int) error {
 // A node of the previous release cannot decode a field that it does not know, so a command needs the version of the
 // newest field that it sets. A test checks every field against testdata/versions.txt.
 func (c *Command) RequiredVersion() int {
+	importsAssets := c.ChangeAssets != nil && c.ChangeAssets.Import != nil
+	switch {
+	case c.HideSpace != nil,
+		c.PutSpace != nil && c.PutSpace.PrivateTo != "",
+		importsAssets && (c.ChangeAssets.Import.Owner != "" || c.ChangeAssets.Import.Visibility != ""):
+		return PrivateRealData
+	}
 	return MinimumVersion
 }
 

@@ -21,11 +21,11 @@ type SpaceVersion struct {
 	// Author and Reason are those of [PutSpace].
 	Author string `cbor:"4,keyasint,omitempty"`
 	Reason string `cbor:"5,keyasint,omitempty"`
-	// ImportedBy is the owner whose import has made the space private, unless its document states a visibility.
-	// YieldsToImports is set if such an import may also hide the space's datasets, because all are of a release that has
+	// HiddenFor is the owner whose real data have made the space private, unless its document states a visibility.
+	// MayBeHidden is set if such data may also hide the space's datasets, because all are of a release that has
 	// that rule. Later versions inherit both.
-	ImportedBy      string `cbor:"6,keyasint,omitempty"`
-	YieldsToImports bool   `cbor:"7,keyasint,omitempty"`
+	HiddenFor   string `cbor:"6,keyasint,omitempty"`
+	MayBeHidden bool   `cbor:"7,keyasint,omitempty"`
 }
 
 // PolicyVersion is one version of a policy. Policy is shared and must not be

@@ -65,7 +65,7 @@ func (r *experimentRun) saveRealImages() error {
 
 // sendTestImages gives the server the images that the experiment's outcomes name.
 func (r *experimentRun) sendTestImages(ctx context.Context) {
-	if !r.ws.IsScript {
+	if !r.ws.IsScript || !testimages.MaySend(ctx, r.ws) {
 		return
 	}
 	for _, set := range lists.SortedKeys(r.ws.Script.Sets()) {

@@ -27,6 +27,9 @@ func sendTestImages(ctx context.Context, s *session, h *plan.History, night *api
 	if s.ws.EvaluationDigest() != h.Terms.Tests { // the files are no longer those of the edition
 		return
 	}
+	if !testimages.MaySend(ctx, s.ws) {
+		return
+	}
 
 	for _, set := range lists.SortedKeys(s.ws.Script.Sets()) {
 		evalSet := s.ws.Trainer.ProjectSet(ctx, set, h.Terms.TestVersion).EvalSet

@@ -187,6 +187,15 @@ func isNeverSource(name string) bool {
 // ignoresData is like ignores, but keeps data such as images and checkpoints.
 func (p *Project) ignoresData(name string) bool { return isScratch(name) || p.declaresIgnored(name) }
 
+// IsUnderIgnore reports whether a pattern of the key ignore covers a file, or one of the folders that contain it.
+func (p *Project) IsUnderIgnore(name string) bool {
+	matches := func(name string) bool { return matchesAny(name, p.Ignore) }
+	if dir, err := os.Getwd(); err == nil { // the project's folder
+		name = strings.TrimPrefix(filepath.Clean(name), dir+"/")
+	}
+	return matches(name) || slices.ContainsFunc(parentsOf(name), matches)
+}
+
 // declaresIgnored reports whether hone.yaml names a path under ignore, or as the camera's folder, which grows every day.
 func (p *Project) declaresIgnored(name string) bool {
 	return matchesAny(name, p.Ignore) || name == p.cameraFolder

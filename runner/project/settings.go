@@ -28,7 +28,7 @@ type Settings struct {
 
 	// Inputs is nil without the key; an empty list also counts as a declaration.
 	Inputs *[]string `json:"inputs" example:"[../textures, $MODEL]" doc:"The files, folders and $VARIABLES on which the samples depend. See docs/runs.md."`
-	Ignore []string  `json:"ignore" example:"[notebooks, '*.csv']" doc:"Patterns for the files and folders whose changes are not edits."`
+	Ignore []string  `json:"ignore" example:"[notebooks, '*.csv']" doc:"Patterns for the files and folders whose changes are not edits. They are not sent to a shared server as code or as test images."`
 
 	Like   string    `json:"like" example:"photos" doc:"The folder or dataset of real images that steer Hone's arm."`
 	Camera CameraKey `json:"camera" ref:"camera" example:"true, or camera: {rotation: off, zoom: 0.9..1.2}" doc:"Fits a camera to those images. A mapping, such as {rotation: off}, also changes its parameters. See docs/camera.md."`

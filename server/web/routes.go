@@ -1,6 +1,9 @@
 package web
 
-import "hone/api"
+import (
+	"hone/api"
+	"hone/internal/lists"
+)
 
 // views are the pages of the UI.
 var views = []view{
@@ -46,6 +49,9 @@ var views = []view{
 	{pattern: "/labels/{space}/{request}", template: "labels", section: "Review", load: loadLabels},
 	{pattern: "/sql", template: "sql", section: "SQL", load: loadSQL, static: true},
 }
+
+// Pages returns the patterns of the pages' paths.
+func Pages() []string { return lists.Map(views, func(v view) string { return v.pattern }) }
 
 // actions are the targets of its forms.
 var actions = []action{

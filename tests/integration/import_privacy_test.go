@@ -39,7 +39,7 @@ func TestAnOwnersImportIsPrivateUntilItIsSharedC39(t *testing.T) {
 	putSpace("")
 	g.wants(200, bob, "GET /v1/spaces/welds", "")
 
-	requireOutput(t, importAs(bob, "foreign", cmdutil.ExitConflict), "visibility: public")
+	requireOutput(t, importAs(bob, "foreign", cmdutil.ExitFailure), "a space of your own")
 	requireOutput(t, importAs(anyTeam, "unowned", cmdutil.ExitFailure), "--owner vision")
 	requireOutput(t, importAs(ann, "photos", cmdutil.ExitOK), "private to vision")
 

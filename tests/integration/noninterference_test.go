@@ -96,7 +96,7 @@ beta /v1/outcomes?space=street&model=net@1 ` + publicRow + `
 beta /v1/outcomes?space=street&model=lent@1 ` + publicRow + `
 alpha /v1/spaces {"name":"closed","owner":"alpha","visibility":"private","factors":[{"name":"SECRET","levels":["a","SECRET"]}]}
 alpha /v1/campaigns {"name":"demo","space":"street","policy":"common",` + twoRounds + `,"learn_from":[{"model_line":"detector"}]}
-alpha /v1/outcomes?space=street&model=detector@1 ` + publicRow + `
+alpha /v1/outcomes?space=street&model=detector@1 [{"example":"a","correct":true,"origin":"synthetic"}]
 alpha /v1/policies?reason=SECRET {"name":"closed"}
 alpha /v1/campaigns {"name":"closed","space":"closed","policy":"closed","generator":"other","samples":COUNT0}
 alpha /v1/campaigns {"name":"SECRET","space":"closed","policy":"lent","generator":"other","samples":COUNT0,"rounds":2,"learn_from":[{"model_line":"lent"}]}

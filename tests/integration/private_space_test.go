@@ -3,10 +3,8 @@ package integration
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -36,8 +34,8 @@ var hush = regexp.MustCompile(`hush\w*`)
 // team is an owner with one space, and one of everything in it. All its names start with prefix.
 type team struct {
 	prefix, owner, token string
-	// digest is that of an imported sample, and generated that of a generated one.
-	digest, generated string
+	// digest is that of an imported sample, generated that of a generated one, and asset that of an asset.
+	digest, generated, asset string
 }
 
 // expand replaces ~ with the team's prefix.
@@ -69,6 +67,7 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 	noError(g.t, os.WriteFile(x.expand(folder+"/~example.txt"), []byte(x.expand("~content")), 0o600))
 	run("import " + folder + " --space ~space --name ~set --split train")
 	run("import " + folder + " --space ~space --name ~old")
+	x.importAssets(g, strings.Contains(visibility, "public"))
 	post("/v1/datasets/~old/delete", `{"reason":"~reason"}`)
 	g.await("the campaign's deletion", func() error {
 		response, _ := g.send(x.token, x.expand("POST /v1/campaigns/~gone/delete"), x.expand(`{"reason":"~reason"}`))
@@ -99,16 +98,26 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 	return x
 }
 
+// importAssets imports two assets, and withdraws one of them.
+func (x *team) importAssets(g *guarded, isShared bool) {
+	folder := g.t.TempDir()
+	writeProjectFile(g.t, folder, x.expand("~drawing.jpg"), texturedJPEG(int(x.prefix[0]), 90))
+	noError(g.t, os.WriteFile(x.expand(folder+"/~recalled.txt"), []byte(x.expand("~manual")), 0o600))
+	command := []string{"asset", "import", folder, "--license", x.expand("LicenseRef-~")}
+	if isShared {
+		command = append(command, "--visibility", "public")
+	}
+	g.output(x.token, command...)
+	g.output(g.client.Token, "asset", "withdraw", x.expand("~recalled"), "--reason", x.expand("~reason"))
+	x.asset = anyDigest.FindString(g.wants(200, x.token, x.expand("GET /v1/assets?q=~drawing"), ""))
+}
+
 // url fills the parameters of a route or page with the team's resources.
 func (x *team) url(path string) string {
 	return x.expand(strings.NewReplacer("campaigns/{name}", "campaigns/~run", "experiments/{name}", "experiments/~run", "spaces/{name}", "spaces/~space", "loops/{name}", "loops/~space",
-		"policies/{name}", "policies/~policy", "datasets/{name}", "datasets/~set", "{line}", "~net", "{model}", "~net@1", "{space}", "~space", "{digest}", x.digest,
+		"policies/{name}", "policies/~policy", "datasets/{name}", "datasets/~set", "{line}", "~net", "{model}", "~net@1", "{space}", "~space", "assets/{digest}", "assets/"+x.asset, "{digest}", x.digest,
 		"{request}", "~request", "{version}", "1", "{number}", "1", "{sample}", "r1-t0-i0-a0", "{name}", "w", "{worker}", "w", "{unit}", "x", "{id}", "x", "{token}", "x").Replace(path))
 }
-
-var pages = []string{"/", "/attention", "/fleet", "/fleet/{name}", "/datasets", "/datasets/{name}", "/datasets/{name}/{version}", "/examples/{space}/{digest}", "/models",
-	"/models/{model}", "/assets", "/budgets", "/cluster", "/campaigns/{name}", "/campaigns/{name}/samples", "/campaigns/{name}/decisions", "/campaigns/{name}/review", "/review", "/sql",
-	"/labels/{space}/{request}"}
 
 // findsNothing tries every route and page, every SQL table and Flight SQL with an outsider's token.
 func findsNothing(g *guarded, outsider string, private, public *team) {
@@ -118,7 +127,7 @@ func findsNothing(g *guarded, outsider string, private, public *team) {
 		g.t.Helper()
 		response, text := g.send(outsider, request, body)
 		for _, marker := range append(hush.FindAllString(text, -1), anyDigest.FindAllString(text, -1)...) {
-			if (hush.MatchString(marker) || marker == private.digest || marker == private.generated) && !strings.Contains(request+body, marker) {
+			if (hush.MatchString(marker) || slices.Contains([]string{private.digest, private.generated, private.asset}, marker)) && !strings.Contains(request+body, marker) {
 				g.t.Errorf("%s %.80s reveals %s: %.300s", request, body, marker, text)
 				break
 			}
@@ -135,20 +144,13 @@ func findsNothing(g *guarded, outsider string, private, public *team) {
 			g.t.Errorf("%s %s: status %d", request, body, status)
 		}
 	}
-	var document struct{ Paths map[string]map[string]any }
-	noError(g.t, json.Unmarshal([]byte(g.wants(200, "", "GET /openapi.json", "")), &document))
-	for _, page := range pages {
-		document.Paths[page] = map[string]any{"get": nil}
-	}
-	for _, path := range slices.Sorted(maps.Keys(document.Paths)) {
-		for method := range document.Paths[path] {
-			route, body := strings.ToUpper(method)+" "+path, map[bool]string{true: "{}"}[method != "get"]
-			if private.url(path) != public.url(path) {
-				refused(private.url(route), body)
-			}
-			if method == "get" && !strings.HasSuffix(path, "/watch") {
-				try(public.url(route), "")
-			}
+	for _, route := range servedRoutes(g) {
+		reads := strings.HasPrefix(route, "GET")
+		if private.url(route) != public.url(route) {
+			refused(private.url(route), map[bool]string{true: "{}"}[!reads])
+		}
+		if reads && !strings.HasSuffix(route, "/watch") {
+			try(public.url(route), "")
 		}
 	}
 
@@ -198,7 +200,7 @@ func findsNothing(g *guarded, outsider string, private, public *team) {
 		if !strings.Contains(text, public.expand("~example")) || !strings.Contains(text, public.expand("~paused")) {
 			g.t.Errorf("%s lacks the public space: %.300s", through, text)
 		}
-		if found := hush.FindAllString(text, 5); found != nil || strings.Contains(text, private.generated) {
+		if found := hush.FindAllString(text, 5); found != nil || strings.Contains(text, private.generated) || strings.Contains(text, private.asset) {
 			g.t.Errorf("%s reveals %v", through, found)
 		}
 	}
@@ -244,19 +246,22 @@ func TestPrivateSpaceC39(t *testing.T) {
 	gpus := g.token("gpus", api.RoleWorker)
 	g.commands["w"] = func() *exec.Cmd { return g.command(gpus, "work", "--name", "w", "--slots", "1", "--data", g.data("w")) }
 	g.start("w")
-	public, private := newTeam(g, "open", "speech", "visibility: public\n"), newTeam(g, "hush", "vision", "visibility: private\n")
+	public := newTeam(g, "open", "speech", "visibility: public\n")
+	private := newTeam(g, "hush", "vision", "") // it states no visibility, and relies on the defaults
 
 	// The insiders go first, and fill the caches.
 	for _, insider := range []string{private.token, readOnlyForm(private.token), g.token("dashboard", api.RoleViewer, "vision"), g.client.Token} {
 		for _, path := range []string{"/", "/datasets", "/models", "/campaigns/{name}", "/v1/status", "/v1/attention", "/v1/operations", "/v1/deletions",
 			"/v1/policies", "/v1/owners", "/v1/fleet", "/v1/samples/{digest}", "/v1/samples/{digest}/preview", "/v1/sql?q=FROM+audit", "/v1/sql?q=FROM+promises",
-			"/v1/label-requests", "/labels/{space}/{request}", "/v1/sql?q=FROM+labels", "/v1/sql?q=FROM+label_requests"} {
+			"/v1/label-requests", "/labels/{space}/{request}", "/v1/sql?q=FROM+labels", "/v1/sql?q=FROM+label_requests",
+			"/assets", "/v1/assets", "/v1/assets/withdrawals", "/v1/sql?q=FROM+asset_versions", "/v1/sql?q=FROM+asset_withdrawals"} {
 			g.wants(200, insider, private.url("GET "+path), "", "hush")
 		}
 	}
 	if text := flown(g, private.token, "FROM hushspace.outcomes"); !strings.Contains(text, "hushexample") {
 		t.Errorf("the owner's Flight SQL: %s", text)
 	}
+	checkStatedReaders(g, public.token, private, public)
 	for _, outsider := range []string{public.token, g.token("anyone", api.RoleTuner), readOnlyForm(gpus)} {
 		findsNothing(g, outsider, private, public)
 	}
@@ -289,11 +294,11 @@ func TestPrivateSpaceC39(t *testing.T) {
 		_, err := api.NewWithToken("", x.token).PutSpace(g.ctx, []byte(x.space(visibility)))
 		return err
 	}
-	if err := put(private, ""); err == nil || !strings.Contains(err.Error(), "visibility: public") {
-		t.Errorf("a document without the key: %v", err)
-	}
 	noError(t, put(private, "visibility: public\n"))
 	g.wants(200, public.token, "GET /v1/sql?q=FROM+hushspace.outcomes", "", "hushexample")
 	noError(t, put(private, "visibility: private\n"))
+	if err := put(private, ""); err == nil || !strings.Contains(err.Error(), "visibility: public") {
+		t.Errorf("a document without the key: %v", err)
+	}
 	findsNothing(g, public.token, private, public)
 }

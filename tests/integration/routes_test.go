@@ -21,7 +21,7 @@ import (
 // server has none.
 var commandRoutes = map[string][]string{
 	"space put":             {"POST /v1/spaces"},
-	"asset import":          {"POST /v1/assets", "GET /v1/assets/withdrawals", "POST /v1/sql"},
+	"asset import":          {"POST /v1/assets", "GET /v1/assets/withdrawals", "GET /v1/whoami", "POST /v1/sql"},
 	"asset list":            {"POST /v1/sql"},
 	"asset rank":            {"GET /v1/campaigns/{name}", "POST /v1/sql"},
 	"asset withdraw":        {"POST /v1/assets/withdraw", "POST /v1/sql"},

@@ -194,6 +194,41 @@ func TestAPrivateSpaceHidesItsTestImagesC53(t *testing.T) {
 	g.wants(404, bob, "GET /v1/datasets/c-nightly.held-out.1.test-images", "")
 }
 
+func TestTestImagesAreSentOnlyWhereNoOtherTeamCanReadThemC53(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	for name, c := range map[string]struct {
+		spaceKeys, ignored, wantOutput string
+		isSent                             bool
+	}{
+		"a space without an owner":      {"", "", "Not sending the test images", false},
+		"a space that its owner shares": {"owner: vision, visibility: public,", "", "Not sending the test images", false},
+		"an owner's space":              {"owner: vision,", "", "Sent 60 test images of held-out", true},
+		"test images under ignore":      {"owner: vision,", "test,", "is promoted", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := newGuarded(t)
+			p := newNightProject(t, "keep: 2")
+			writeProjectFile(t, p.dir, "space.yaml", "{name: s, "+c.spaceKeys+" factors: [{name: kind, levels: [a, b]}]}")
+			settings, err := os.ReadFile(filepath.Join(p.dir, "hone.yaml"))
+			noError(t, err)
+			writeProjectFile(t, p.dir, "hone.yaml", strings.Replace(string(settings), "ignore: [", "ignore: ["+c.ignored, 1))
+			writeProjectFile(t, p.dir, "plan", "sound")
+			p.environment = []string{"HONE_TOKEN=" + g.token("cron", api.RoleOperator)} // its own worker may generate
+			p.server = g.client.Servers.Turn()[0]
+
+			stdout, stderr := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(1))
+
+			requireOutput(t, stdout+stderr, c.wantOutput)
+			datasets := g.wants(200, g.client.Token, "GET /v1/datasets", "")
+			if strings.Contains(datasets, "test-images") != c.isSent {
+				t.Errorf("the server has the datasets %s", datasets)
+			}
+		})
+	}
+}
+
 func TestADetectorsPageShowsThePhotographsThatItHasLost(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()

@@ -11,16 +11,17 @@ import (
 
 // seesEverything lists the packages, files and functions of the server that may read the unfiltered state, and why.
 var seesEverything = map[string]string{
-	"server/httpapi/route/erased.go": "an erasure holds for every importer, who learns only that its own file was erased",
-	"server/httpapi/access":          "decides what a caller may see",
-	"server/httpapi/route/server.go": "checks single names, without the cost of a view",
-	"server/scopes.go":               "decides which spaces a caller's SQL has",
-	"server/lake_tables.go":          "serves no request",
-	"server/access.go":               "serves no request",
-	"server/tls_peers.go":            "serves no request",
-	"server/alerts/monitor.go":       "serves no request",
-	"server/restore.go":              "serves no request",
-	"server/purge.go":                "serves no request",
+	"server/httpapi/route/erased.go":    "an erasure holds for every importer, who learns only that its own file was erased",
+	"server/httpapi/access":             "decides what a caller may see",
+	"server/httpapi/route/server.go":    "checks single names, without the cost of a view",
+	"server/httpapi/route/real_data.go": "reads only spaces that are public",
+	"server/scopes.go":                  "decides which spaces a caller's SQL has",
+	"server/lake_tables.go":             "serves no request",
+	"server/access.go":                  "serves no request",
+	"server/tls_peers.go":               "serves no request",
+	"server/alerts/monitor.go":          "serves no request",
+	"server/restore.go":                 "serves no request",
+	"server/purge.go":                   "serves no request",
 
 	"server/httpapi/cluster/metrics.go:collectCampaigns": "totals; labels come from the caller's view",
 	"server/httpapi/cluster/probes.go:demand":            "a total, for autoscalers",
@@ -33,10 +34,12 @@ var seesEverything = map[string]string{
 	"server/httpapi/deletions/replay.go":                 "serves no request",
 	"server/httpapi/deletions/copies.go":                 "only operators erase",
 
-	"server/httpapi/deletions/rows.go:schemaOf": "SQL on a space from the caller's view",
-	"server/httpapi/datasets/reuse.go":          "SQL on campaigns from the caller's view",
-	"server/httpapi/campaigns/forecast.go":      "SQL on a campaign from the caller's view",
-	"server/httpapi/campaigns/spending.go":      "SQL on a campaign from the caller's view",
+	"server/httpapi/assets/freeze.go:CheckLicenses":        "SQL on a space from the caller's view",
+	"server/httpapi/attention/public_data.go:publicAssets": "SQL on public assets",
+	"server/httpapi/deletions/rows.go:schemaOf":            "SQL on a space from the caller's view",
+	"server/httpapi/datasets/reuse.go":                     "SQL on campaigns from the caller's view",
+	"server/httpapi/campaigns/forecast.go":                 "SQL on a campaign from the caller's view",
+	"server/httpapi/campaigns/spending.go":                 "SQL on a campaign from the caller's view",
 
 	"server/httpapi/spaces/drift_alerts.go:DriftAlerts": "serves no request; an alert names only its own space",
 }

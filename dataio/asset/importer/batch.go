@@ -34,30 +34,29 @@ func (b *batch) add(c *candidate) {
 }
 
 // upload writes the batch to a temporary file, so that the client can retry the request, and posts it.
-func (b *batch) upload(ctx context.Context, client *api.Client) error {
+func (b *batch) upload(ctx context.Context, client *api.Client, visibility string) (none api.AssetsImported, _ error) {
 	file, err := os.CreateTemp("", "hone-assets-")
 	if err != nil {
-		return err
+		return none, err
 	}
 	defer file.Close()
 
 	if err := os.Remove(file.Name()); err != nil { // so that not even a kill leaves it behind
-		return err
+		return none, err
 	}
 
 	buffered := bufio.NewWriterSize(file, 1<<16)
 	if err := b.write(buffered); err != nil {
-		return err
+		return none, err
 	}
 	if err := buffered.Flush(); err != nil {
-		return err
+		return none, err
 	}
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return err
+		return none, err
 	}
 
-	_, err = client.ImportAssets(ctx, file)
-	return err
+	return client.ImportAssetsAs(ctx, file, visibility)
 }
 
 // write writes the body of an upload: a tar archive with the JSON list of the assets, followed by each asset's content

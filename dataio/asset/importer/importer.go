@@ -33,6 +33,8 @@ type Options struct {
 	MinExtent, MaxExtent float64
 	// KeepSimilar accepts near duplicates of images and texts.
 	KeepSimilar bool
+	// Visibility is loop.PrivateAssets, loop.PublicAssets, or "" for the server's default.
+	Visibility string
 	// DryRun uploads nothing.
 	DryRun bool
 	// Progress, if set, is called with the number of finished items.
@@ -63,6 +65,8 @@ type Result struct {
 	Unchanged int         `json:"unchanged"`
 	Bytes     int64       `json:"bytes"`
 	Rejected  []Rejection `json:"rejected"`
+	// PrivateTo is the owner to whom the imported assets are private.
+	PrivateTo string `json:"private_to,omitempty"`
 	// Notes name the imported assets that were not decoded in full, and say why.
 	Notes []string `json:"notes,omitempty"`
 	// Parts holds the paths of the files that belong to models.
@@ -77,6 +81,8 @@ type importer struct {
 	catalogue    map[string]loop.Asset
 	nameByDigest map[loop.Digest]string
 	withdrawn    map[loop.Digest]bool
+	// hasOtherVisibility holds the stored assets that this import can give Options.Visibility.
+	hasOtherVisibility map[loop.Digest]bool
 	// similar indexes the fingerprints, for finding near duplicates. Its IDs are indices into similarNames.
 	similar      fingerprint.Index
 	similarNames []string
@@ -101,6 +107,8 @@ func Import(ctx context.Context, items []source.Item, o *Options) (Result, error
 		nameByDigest: map[loop.Digest]string{},
 		withdrawn:    map[loop.Digest]bool{},
 		takenNames:   map[string]bool{},
+
+		hasOtherVisibility: map[loop.Digest]bool{},
 	}
 	if err := x.loadCatalogue(ctx); err != nil {
 		return x.result, err
@@ -144,11 +152,31 @@ func (x *importer) loadCatalogue(ctx context.Context) error {
 		}
 	}
 
+	caller, err := x.options.Client.Whoami(ctx)
+	if err != nil {
+		return err
+	}
+
+	// The caller's private asset takes the place of a public one with the same name. An operator also sees the private
+	// assets of other owners, which are not compared.
+	isPrivate := map[string]bool{}
 	for a, err := range x.options.Client.Assets(ctx, "NOT withdrawn", 0, status.Sequence) {
 		if err != nil {
 			return fmt.Errorf("read the catalogue: %w", err)
 		}
-		x.addToCatalogue(&a.Asset)
+		isOwn := a.Owner == caller.Owner()
+		if a.Visibility == loop.PrivateAssets && !isOwn {
+			continue
+		}
+
+		wanted := x.options.Visibility
+		if wanted != "" && wanted != a.Visibility && (isOwn || a.Visibility == "") {
+			x.hasOtherVisibility[a.Digest] = true
+		}
+		if !isPrivate[a.Name] {
+			x.addToCatalogue(&a.Asset)
+			isPrivate[a.Name] = a.Visibility == loop.PrivateAssets
+		}
 	}
 	return nil
 }
@@ -280,7 +308,7 @@ func (x *importer) alreadyDownloaded(item *source.Item, declared *loop.Asset) (l
 	old, ok := x.catalogue[declared.Name]
 	checksum := item.Declared.Digest
 	sameFile := old.Digest == checksum || (checksum.IsZero() && old.Source == item.URL)
-	return old, ok && sameFile && metadataMatches(declared, &old)
+	return old, ok && sameFile && metadataMatches(declared, &old) && !x.hasOtherVisibility[old.Digest]
 }
 
 // keepUneditedIfKnown drops a model's edits if the server knows its unedited content. Edits rewrite references to other
@@ -320,8 +348,10 @@ func (x *importer) admit(c *candidate) bool {
 	case x.withdrawn[asset.Digest]:
 		c.reject(GateDuplicate, errors.New("its content has been withdrawn"))
 	case exists && old.Digest == asset.Digest:
-		// The catalogue has this content under this name. It is uploaded again only if its metadata changed.
-		if metadataMatches(asset, &old) && len(asset.Attributes) == len(old.Attributes) && asset.File == old.File {
+		// The catalogue has this content under this name. It is uploaded again only if its metadata or its
+		// visibility changed.
+		isSame := metadataMatches(asset, &old) && len(asset.Attributes) == len(old.Attributes) && asset.File == old.File
+		if isSame && !x.hasOtherVisibility[old.Digest] {
 			x.takenNames[asset.Name] = true
 			x.result.Unchanged++
 			return false
@@ -353,9 +383,11 @@ func (x *importer) admit(c *candidate) bool {
 // downloads, which a later import finds again.
 func (x *importer) flush(ctx context.Context) error {
 	if len(x.batch.candidates) > 0 && !x.options.DryRun {
-		if err := x.batch.upload(ctx, x.options.Client); err != nil {
+		imported, err := x.batch.upload(ctx, x.options.Client, x.options.Visibility)
+		if err != nil {
 			return err
 		}
+		x.result.PrivateTo = imported.PrivateTo
 	}
 
 	for _, candidate := range x.batch.candidates {

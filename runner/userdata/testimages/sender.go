@@ -9,6 +9,7 @@ import (
 	"hone/api/testset"
 	"hone/dataio/importing"
 	"hone/internal/activity"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
@@ -74,7 +75,12 @@ func (s *Sender) Send(ctx context.Context, examples []Example) error {
 	if len(chosen) == 0 {
 		return ctx.Err()
 	}
-	return s.store(ctx, dataset, chosen)
+	err = s.store(ctx, dataset, chosen)
+	if err == nil && !s.Workspace.IsEmbedded() {
+		s.Workspace.Notef("Sent %s of %s to the server for the web UI, as the private dataset %s.",
+			humanize.Count(len(chosen), "test image"), s.Set, dataset)
+	}
+	return err
 }
 
 // SendErrors stores the errors of some detectors, by model, unless the server has them.

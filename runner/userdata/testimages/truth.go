@@ -28,6 +28,8 @@ type Truth struct {
 	sets []*groundtruth.Set
 	// byPath has their files, by absolute path.
 	byPath map[string]*file
+	// Withholds reports whether a file must not be sent. It may be nil.
+	Withholds func(path string) bool
 }
 
 // file is an example of some evaluation data.
@@ -43,7 +45,12 @@ func truthOf(ws *workspace.Workspace, set string) *Truth {
 	if !isStated && ws.Script.OwnGroundTruth(set) == "" {
 		sources = append(sources, ws.Trainer.NamedTests(set)...)
 	}
-	return ReadTruth(lists.Filter(sources, func(source string) bool { return source != "" }), ws.Reading(set))
+
+	truth := ReadTruth(lists.Filter(sources, func(source string) bool { return source != "" }), ws.Reading(set))
+	if !ws.IsEmbedded() { // the project's own server keeps its data in the project
+		truth.Withholds = func(path string) bool { return ws.IsUnderIgnore(path) || ws.IsUnderIgnore(resolved(path)) }
+	}
+	return truth
 }
 
 // ReadTruth leaves out a source that cannot be read, which the training's results have not needed.
@@ -93,6 +100,9 @@ func (t *Truth) Choose(
 		}
 		file := t.find(example)
 		if file == nil || sizeOf(file.path()) > budget || !api.ValidExample(example.Name) {
+			continue
+		}
+		if t.Withholds != nil && t.Withholds(file.path()) {
 			continue
 		}
 

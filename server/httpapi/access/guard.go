@@ -30,6 +30,8 @@ type Options struct {
 	Coordinator *coordinator.Coordinator
 	// Authority is the cluster's CA. Without one the server has no tokens, and every caller is an operator.
 	Authority *ca.Authority
+	// SingleUser is set if a server without tokens accepts only the connections of its own user, and of root.
+	SingleUser bool
 	// LogOnly logs what would be refused, and allows it. The routes that grant access are enforced all the same.
 	LogOnly bool
 	// Lake, if set, gets a record of each revoked token.

@@ -201,6 +201,7 @@ func (g *Guard) identity(caller api.Caller) api.Identity {
 	out := api.Identity{Caller: caller, Authentication: api.AuthenticationEnforced, SingleSignOn: g.SSO != nil}
 	if g.Authority == nil {
 		out.Authentication = api.AuthenticationOff
+		out.SingleUser = g.SingleUser
 	} else if g.LogOnly {
 		out.Authentication = api.AuthenticationLogged
 	}

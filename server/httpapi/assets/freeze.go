@@ -23,14 +23,15 @@ import (
 // Frozen is a space with the results of its asset queries.
 type Frozen spec.FrozenSpace
 
-// Freeze runs the asset queries of a space, which was parsed from document (C37). It stores nothing.
-func Freeze(ctx context.Context, s *route.Server, space loop.Space, document []byte) (*Frozen, error) {
+// Freeze runs the asset queries of a space, which was parsed from document (C37), on the public assets and those of
+// the space's owner. It stores nothing.
+func Freeze(ctx context.Context, s *route.Server, space loop.Space, owner string, document []byte) (*Frozen, error) {
 	if !space.DrawsAssets() {
 		return &Frozen{Space: space, Document: document}, nil
 	}
 
 	sequence := s.Node.Sequence()
-	f, err := spec.FreezeAssets(document, func(query string) ([]byte, error) {
+	f, err := spec.FreezeAssets(document, owner, func(query string) ([]byte, error) {
 		var rows limitedBuffer
 		err := s.Assets.Stream(ctx, query, sequence, api.NDJSON, &rows)
 		if rows.full {
@@ -92,19 +93,19 @@ func CheckLicenses(ctx context.Context, s *route.Server, space *loop.Space, forb
 		return err
 	}
 
-	var rows bytes.Buffer
-	query := queries.Text("licenses", space.Name, space.Version)
-	if err := s.Assets.Stream(ctx, query, s.Node.Sequence(), api.NDJSON, &rows); err != nil {
-		return err
-	}
+	// A public space may draw its owner's private assets, whose licences also bind another owner's campaign.
+	var owner string
+	s.View(ctx, func(s *state.State) { owner = s.SpaceOwner(space.Name) })
 	type licensed struct {
 		License, Name string
 		Assets        int
 	}
-	for row, err := range api.DecodeLines[licensed](&rows) {
-		if err != nil {
-			return err
-		}
+	query := queries.Text("licenses", space.Name, space.Version, owner)
+	rows, err := route.Select[licensed](ctx, s.TrustedQueries, query, s.Node.Sequence())
+	if err != nil {
+		return err
+	}
+	for _, row := range rows {
 		if license.Forbidden(row.License, forbidden) {
 			return invalid.Errorf("forbid_licenses",
 				"the licence %s is forbidden, but space %s@%d has it in %d of its assets, such as %q",

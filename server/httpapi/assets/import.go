@@ -19,6 +19,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/license"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 // maxListBytes bounds a batch's list, and maxBatchBytes its body.
@@ -33,7 +34,10 @@ const (
 //	0            the content of the first asset
 //	0.jpg        its thumbnail, which is optional
 //	1, ...       and so on
-type batch struct{ body io.Reader }
+type batch struct {
+	Visibility string `query:"visibility" enum:"private,public" doc:"Default: private to the token's first owner, or public if it has none. If stated, it also applies to equal assets of that owner, or without a visibility"`
+	body       io.Reader
+}
 
 // Resolve keeps the body for importAssets.
 func (b *batch) Resolve(ctx huma.Context) []error {
@@ -56,8 +60,17 @@ func (r *errorTrackingReader) Read(p []byte) (int, error) {
 }
 
 func (c *routes) importAssets(ctx context.Context, in *batch) (api.AssetsImported, error) {
+	change := loop.AssetImport{Owner: route.Caller(ctx).Owner(), Visibility: in.Visibility}
+	switch {
+	case change.Owner == "" && change.Visibility == loop.PrivateAssets:
+		return api.AssetsImported{}, invalid.Errorf("visibility", "assets can only be private to an owner").
+			WithRemedy("use a token that was created with --owner")
+	case change.Owner == "" && c.Node.EncodingVersion() >= state.PrivateRealData: // C25
+		change.Visibility = loop.PublicAssets
+	}
+
 	body := &errorTrackingReader{Reader: io.LimitReader(in.body, maxBatchBytes)}
-	out, err := c.store(ctx, tar.NewReader(body))
+	out, err := c.store(ctx, tar.NewReader(body), change)
 	switch {
 	case err != nil && body.readErr != nil:
 		err = api.NewProblem(http.StatusServiceUnavailable,
@@ -70,7 +83,7 @@ func (c *routes) importAssets(ctx context.Context, in *batch) (api.AssetsImporte
 
 // store writes a batch to the lake, and then commits it (C17). It writes two objects: the pack, a tar of the contents
 // and thumbnails, and the list, which has a JSON line per asset with its addresses in the pack.
-func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImported, err error) {
+func (c *routes) store(ctx context.Context, in *tar.Reader, change loop.AssetImport) (out api.AssetsImported, err error) {
 	assets, err := c.readList(ctx, in)
 	if err != nil {
 		return out, err
@@ -81,7 +94,6 @@ func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImpor
 		return out, err
 	}
 
-	var change loop.AssetImport
 	change.Pack, err = c.Assets.PutPack(ctx, epoch, int64(len(assets)), func(w io.Writer) error {
 		return pack(w, in, assets)
 	})
@@ -110,7 +122,11 @@ func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImpor
 	if err != nil {
 		return out, err
 	}
-	return api.AssetsImported{Assets: len(assets), Sequence: event.(state.AssetsChanged).Sequence}, nil
+	return api.AssetsImported{
+		Assets:    len(assets),
+		Sequence:  event.(state.AssetsChanged).Sequence,
+		PrivateTo: change.PrivateTo(),
+	}, nil
 }
 
 // refuseErased returns a conflict that names the assets whose content is an erased example (C35).

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/loop/space"
@@ -35,7 +36,7 @@ func Register(to huma.API, s *route.Server) {
 		"The body is a tar. Its first entry, assets.json, lists up to 1,000 assets, each with name, digest, bytes,",
 		"kind, file, files and license, and optionally format, tags, attributes, source and attribution. For each",
 		"asset follow its content, named 0, 1 and so on, and optionally its thumbnail, such as 0.jpg. An asset",
-		"replaces an earlier one of its name.")
+		"replaces an earlier one of its name and visibility.")
 
 	route.Add(to, c, c.list,
 		route.Get("/v1/assets", "list-assets",
@@ -95,6 +96,12 @@ type spaceAssetsRequest struct {
 	From    int64  `query:"from" minimum:"0" doc:"The first byte to return. Use it to resume a download"`
 }
 
+// visible returns the assets with some digests that the caller may see (C39).
+func (c *routes) visible(ctx context.Context, digests []loop.Digest) ([]loop.StoredAsset, error) {
+	found, err := c.Assets.Assets(ctx, digests, c.Node.Sequence())
+	return lists.Filter(found, func(a loop.StoredAsset) bool { return route.AccessOf(ctx).CanSee(a.PrivateTo) }), err
+}
+
 // find returns the assets with a digest whose bytes are not deleted: at least one, or an error.
 func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, error) {
 	digest, err := sample.ParseDigest(text)
@@ -102,9 +109,12 @@ func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, err
 		return nil, err
 	}
 
-	found, err := c.Assets.Assets(ctx, []loop.Digest{digest}, c.Node.Sequence())
-	if err == nil && len(found) == 0 {
-		err = loop.NotFound("digest", "there is no asset %s", digest)
+	found, err := c.visible(ctx, []loop.Digest{digest})
+	if err != nil {
+		return nil, err
+	}
+	if len(found) == 0 {
+		return nil, loop.NotFound("digest", "there is no asset %s", digest)
 	}
 
 	c.View(ctx, func(s *state.State) {

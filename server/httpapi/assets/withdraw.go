@@ -191,10 +191,33 @@ type withdrawalsRequest struct {
 	Skip int `query:"skip" minimum:"0" doc:"The number of withdrawals that the client has already"`
 }
 
+// withdrawals omits the assets that the caller may not see. A withdrawal without any other stays as an empty entry, so
+// that the positions in the list do not depend on the caller.
 func (c *routes) withdrawals(ctx context.Context, in *withdrawalsRequest) (out api.AssetWithdrawals, _ error) {
+	var seesAll bool
 	c.View(ctx, func(s *state.State) {
 		all := s.AssetWithdrawals()
 		out.Withdrawals = append([]*loop.AssetWithdrawal{}, all[min(in.Skip, len(all)):]...)
+		isHidden := func(owner string) bool { return !route.AccessOf(ctx).CanSee(owner) }
+		seesAll = !slices.ContainsFunc(s.OwnersOfPrivateAssets(), isHidden)
 	})
+	if seesAll {
+		return out, nil
+	}
+
+	for i, withdrawal := range out.Withdrawals {
+		found, err := c.visible(ctx, withdrawal.Digests)
+		if err != nil {
+			return out, err
+		}
+		isVisible := lists.Set(lists.Map(found, func(a loop.StoredAsset) loop.Digest { return a.Digest }))
+
+		shown := *withdrawal
+		shown.Digests = lists.Filter(withdrawal.Digests, func(d loop.Digest) bool { return isVisible[d] })
+		if len(shown.Digests) == 0 {
+			shown = loop.AssetWithdrawal{Digests: []loop.Digest{}}
+		}
+		out.Withdrawals[i] = &shown
+	}
 	return out, nil
 }

@@ -28,7 +28,7 @@ type Facts struct {
 	// SilentNodes has, for each node that does not respond to the leader, when it last did.
 	SilentNodes map[string]time.Time
 	// Labels are the items of the label requests that wait, Alerts those of the open alerts, and PublicData those of the
-	// spaces whose real data are public by default.
+	// real data and assets that are public by default.
 	Labels, Alerts, PublicData []api.Attention
 	// Node is the name of a server node. Problems says, for each part of it, why it fails, or "".
 	Node     string

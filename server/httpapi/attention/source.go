@@ -11,7 +11,6 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
-	"hone/internal/humanize"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
 	"hone/server/photographs"
@@ -22,6 +21,8 @@ type Source struct {
 	server *route.Server
 	// flagCounts maps the names of campaigns to their last flagCount.
 	flagCounts sync.Map
+	// publicRows maps the names of spaces to their last publicRows.
+	publicRows sync.Map
 }
 
 // NewSource returns a source that uses the server's coordinator, gates and samples.
@@ -43,12 +44,15 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	verdicts := map[string]int{} // the number of reviewers' verdicts, by campaign
 	facts.SilentNodes = o.server.Node.SilentNodes()
 	facts.Budgets = o.server.Budgets(ctx)
+	var public []publicSpace
+	var listsAssets bool
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		facts.Held = heldWorkers(s, l, now)
 		facts.Lost = l.LostWorkers()
 		facts.Labels = awaitedLabels(s, now)
 		facts.Alerts = openAlerts(s, now)
-		facts.PublicData = publicData(s, route.AccessOf(ctx).CanSee)
+		public = publicSpaces(s, route.AccessOf(ctx).CanSee)
+		listsAssets = mayHavePublicAssets(s) && route.Caller(ctx).Has(api.RoleTuner)
 		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0) // a campaign's dataset has its name, and 0 means the latest
@@ -66,9 +70,14 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 		}
 	})
 
-	// Count the flagged samples, which needs the analytics view and so happens outside the state's lock.
+	// The remaining facts need the analytics view, and so are read outside the state's lock.
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
+
+	facts.PublicData = o.publicData(ctx, public)
+	if listsAssets {
+		facts.PublicData = append(facts.PublicData, o.publicAssets(ctx)...)
+	}
 
 	count := reviews.Flagged(ctx, o.server)
 	for i := range facts.Campaigns {
@@ -110,31 +119,6 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign, 
 		}
 	}
 	return out
-}
-
-// publicData returns an item for each space in which an owner's real data are public although no document says so, as
-// after an upgrade (C39). canSee keeps the list from telling other teams where to look.
-func publicData(s *state.State, canSee func(owner string) bool) (items []api.Attention) {
-	if !s.HasTokens() {
-		return nil
-	}
-	for space, names := range s.PublicRealData() {
-		owner := cmp.Or(s.SpaceOwner(space), s.AssignedOwner(route.Dataset, names[0]))
-		if owner == "" || !canSee(owner) {
-			continue
-		}
-
-		items = append(items, api.Attention{
-			Kind:    api.AttentionReview,
-			ID:      itemID("public", space),
-			Space:   space,
-			Owner:   owner,
-			Command: "hone space show " + space,
-			Summary: fmt.Sprintf("Every token can read the real data %s. In the document of space %s, add visibility: "+
-				"private with owner: %s, or visibility: public", humanize.List(humanize.Abbreviate(names, 8)), space, owner),
-		})
-	}
-	return items
 }
 
 // openAlerts returns an item for each alert that needs attention.

@@ -153,6 +153,10 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 		return out, err
 	}
 
+	var owner string
+	c.View(ctx, func(s *state.State) { owner = s.SpaceOwner(s.SpaceOf(&d)) })
+	found = describedFor(owner, found)
+
 	type campaignLicence struct{ campaign, licence string }
 	forbids := map[campaignLicence]bool{} // memoises license.Forbidden
 	for _, a := range found {
@@ -192,4 +196,19 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 			len(out.Assets), len(uses), in.Name, in.Version)
 	}
 	return out, nil
+}
+
+// describedFor keeps one description of each asset: that of an owner's private import, or else the public one, or else
+// any. found is sorted by name and digest, and has the public description first.
+func describedFor(owner string, found []loop.StoredAsset) (kept []loop.StoredAsset) {
+	for _, a := range found {
+		last := len(kept) - 1
+		switch {
+		case last < 0 || kept[last].Name != a.Name || kept[last].Digest != a.Digest:
+			kept = append(kept, a)
+		case a.PrivateTo == owner:
+			kept[last] = a
+		}
+	}
+	return kept
 }

@@ -240,9 +240,12 @@ func (c *routes) operationFor(
 				return api.OperationResult{Published: &published}, err
 			}, nil
 	case publish == nil && importInto != nil && collect == nil:
-		owner, err := c.importOwner(requestCtx, &importInto.Import)
-		if err != nil {
-			return description, nil, err
+		var owner string
+		if !importInto.Protected { // no token can read the records of a protected dataset
+			owner, err = c.OwnerOfRealData(requestCtx, importInto.Space)
+			if err != nil {
+				return description, nil, err
+			}
 		}
 		return api.Operation{Kind: "import", Dataset: importInto.Name},
 			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {

@@ -92,6 +92,9 @@ func (c *routes) create(ctx context.Context, in *createRequest) (api.LabelReques
 	if err := c.completeRequest(ctx, body, command); err != nil {
 		return api.LabelRequest{}, err
 	}
+	if _, err := c.AdmitRealData(ctx, in.Name); err != nil {
+		return api.LabelRequest{}, err
+	}
 	if _, err := c.Node.Propose(ctx, state.Command{RequestLabels: command}); err != nil {
 		return api.LabelRequest{}, err
 	}
@@ -311,6 +314,9 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsR
 		}
 	}
 
+	if _, err := c.AdmitRealData(ctx, in.Name); err != nil {
+		return out, err
+	}
 	event, err := c.Node.Propose(ctx, state.Command{RecordLabels: command})
 	if err != nil {
 		return out, err

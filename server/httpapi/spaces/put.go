@@ -1,8 +1,10 @@
 package spaces
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -37,24 +39,38 @@ func (c *routes) storeDocument(ctx context.Context, document []byte, why api.Bec
 			"only a token that was created with --owner %s, or an operator's, may make its space private", space.Owner)
 	}
 
-	frozen, err := assets.Freeze(ctx, c.Server, space, document)
+	owner := c.futureOwner(ctx, &space)
+	c.View(ctx, func(s *state.State) { owner = cmp.Or(owner, s.SpaceOwner(space.Name), route.Caller(ctx).Owner()) })
+	frozen, err := assets.Freeze(ctx, c.Server, space, owner, document)
 	if err != nil {
 		return out, err
+	}
+
+	// Private assets count as real data: their names and attributes are in the space, and they show in its samples.
+	var privateTo string
+	if frozen.DrawsPrivateAssets && space.Visibility == "" {
+		privateTo = owner
+		if _, err := c.OwnerOfRealData(ctx, space.Name); err != nil {
+			return out, err
+		}
 	}
 	if err := frozen.Put(ctx, c.Server, c.Node.Epoch()); err != nil {
 		return out, err
 	}
 
 	var previous state.SpaceVersion
+	var wasPrivate bool
 	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		put := &state.PutSpace{
-			Space:    frozen.Space,
-			Document: string(frozen.Document),
-			Next:     1,
-			Author:   why.Author,
-			Reason:   why.Reason,
+			Space:     frozen.Space,
+			Document:  string(frozen.Document),
+			Next:      1,
+			Author:    why.Author,
+			Reason:    why.Reason,
+			PrivateTo: privateTo,
 		}
 		previous, _ = s.Space(space.Name, 0)
+		wasPrivate = s.PrivateTo(route.Space, space.Name) != ""
 		if previous.Space != nil {
 			put.Next += previous.Space.Version
 		}
@@ -85,6 +101,9 @@ func (c *routes) storeDocument(ctx context.Context, document []byte, why api.Bec
 	c.View(ctx, func(s *state.State) { out.Campaigns = campaignsBehind(s, put.Name) })
 	if len(out.Changes) > 0 && out.Campaigns != nil {
 		out.Warning = renamedLevels(previous.Space, &frozen.Space)
+	}
+	if put.Created && privateTo != "" && !wasPrivate {
+		out.Warning = strings.TrimSpace(out.Warning + "\n" + route.HiddenNote(space.Name, privateTo))
 	}
 	return out, c.updateCameraSpaces(ctx, put.Name)
 }

@@ -112,6 +112,7 @@ func (c *routes) showSpace(ctx context.Context, in *route.NamedVersion) (out api
 			Owner:       shownOwner(s, v.Space),
 			Document:    v.Document,
 			At:          route.RFC3339(v.At),
+			PrivateTo:   s.PrivateTo(route.Space, in.Name),
 			CameraSpace: otherCameraSpace(s, in.Name),
 		}
 	})

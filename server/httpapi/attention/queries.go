@@ -1,0 +1,12 @@
+package attention
+
+import (
+	"embed"
+
+	"hone/internal/sqlfile"
+)
+
+//go:embed *.sql
+var sqlFiles embed.FS
+
+var queries = sqlfile.MustParse(sqlFiles)
