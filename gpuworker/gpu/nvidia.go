@@ -243,8 +243,20 @@ var throttleReasons = []struct {
 	{0x4, loop.AtPowerLimit},
 }
 
-// recoveryActions are the values of gpu_recovery_action with which a GPU must get no new process.
-var recoveryActions = []string{"Reset", "Reboot", "Drain P2P", "Drain and Reset"}
+// recoveryFault returns the fault that a row with a GPU's UUID and gpu_recovery_action shows, or "". The row may be nil.
+// New drivers add actions, so only the values that ask for none are listed. nvidia-smi puts brackets around the reason
+// why it has no value, as in [N/A] or [Not Supported].
+func recoveryFault(row []string) string {
+	if row == nil {
+		return ""
+	}
+
+	action := row[1]
+	if strings.HasPrefix(action, "[") || slices.Contains([]string{"", "none", "n/a"}, strings.ToLower(action)) {
+		return unusable.FindString(action)
+	}
+	return fmt.Sprintf("the driver asks for the recovery action %q", action)
+}
 
 // throttleReason returns the problem that the driver's hexadecimal mask shows, or "".
 func throttleReason(mask string) string {
@@ -287,6 +299,7 @@ func readNVIDIA(ctx context.Context, devices []Device) ([]Reading, error) {
 	actions, _ := query(ctx, devices, "gpu", "uuid", "gpu_recovery_action") // older drivers reject the field
 	var out []Reading
 	for _, d := range physicalGPUs(devices) {
+		recovery := recoveryFault(rowOf(actions, &d))
 		row := rowOf(rows, &d)
 		if row == nil { // the GPU did not answer: ask for it alone, to see whether nvidia-smi says why
 			r := emptyReading(d.PhysicalID)
@@ -294,7 +307,7 @@ func readNVIDIA(ctx context.Context, devices []Device) ([]Reading, error) {
 			if exit, ok := errors.AsType[*toolError](runErr); ok {
 				output = exit.output
 			}
-			r.Fault = oneLine(unusable.FindString(output))
+			r.Fault = cmp.Or(oneLine(unusable.FindString(output)), recovery)
 			if r.Fault != "" {
 				out = append(out, r)
 			}
@@ -310,12 +323,7 @@ func readNVIDIA(ctx context.Context, devices []Device) ([]Reading, error) {
 			Watts:       parseNumber[int](row[4]),
 			Errors:      parseNumber[int64](row[5]),
 			Throttled:   throttleReason(row[6]),
-			Fault:       unusable.FindString(strings.Join(row, "\n")),
-		}
-
-		action := rowOf(actions, &d)
-		if r.Fault == "" && action != nil && slices.Contains(recoveryActions, action[1]) {
-			r.Fault = fmt.Sprintf("the driver asks for the recovery action %q", action[1])
+			Fault:       cmp.Or(unusable.FindString(strings.Join(row, "\n")), recovery),
 		}
 		out = append(out, r)
 	}

@@ -34,7 +34,7 @@ for n in $gpus; do
 		case $n$STATE:$f in
 		1reset:temperature.gpu) v='[GPU requires reset]' ;;
 		1value:power.draw) v='[GPU is lost]' ;;
-		1action:gpu_recovery_action) v='Drain and Reset' ;;
+		1action:gpu_recovery_action) v=${ACTION:-Drain and Reset} ;;
 		1brake:clocks_*) v=0x0000000000000088 ;;
 		1mixed:name) v='NVIDIA T4' ;;
 		*:index) v=$n ;; *:uuid) v=GPU-$n ;; *:name) v='NVIDIA L40S' ;; *:pci.bus_id) v=00000000:$((18 + n)):00.0 ;;
@@ -194,4 +194,19 @@ func FuzzOutputOfNVIDIA(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestEveryRecoveryActionIsAFault(t *testing.T) {
+	driver(t, "nvidia-smi", threeGPUs)
+	t.Setenv("STATE", "action")
+	for action, isFault := range map[string]bool{
+		"Reset": true, "Reboot": true, "Drain P2P": true, "Drain and Reset": true,
+		"System Reboot": true, "Bus Reset": true, "An Action Of A Later Driver": true, "[GPU requires reset]": true,
+		"None": false, "N/A": false, "[N/A]": false, "[Not Supported]": false, "[Insufficient Permissions]": false,
+	} {
+		t.Setenv("ACTION", action)
+		if gpus := find(t); (gpus[1].Fault != "") != isFault || gpus[0].Fault != "" {
+			t.Errorf("%s: found %+v", action, gpus)
+		}
+	}
 }
