@@ -89,7 +89,7 @@ func login(ctx context.Context, cmd *cli.Command) error {
 	}
 
 	cmdutil.Notef(cmd, "confirm the code %q at this address:", flow.UserCode)
-	openBrowser(ctx, cmd, flow.URL)
+	openBrowser(ctx, cmd, flow.URL, true /* hasCode */)
 
 	// Poll for the token. The loop needs no deadline, because the provider ends a flow that has expired.
 	interval := max(flow.Interval, 1)

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -18,7 +17,6 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/sameuser"
-	"hone/program/child"
 	"hone/spec/usage"
 )
 
@@ -64,7 +62,7 @@ func open(ctx context.Context, cmd *cli.Command) error {
 	// A server without authentication needs no sign-in. It treats every caller as an operator without a name, whereas a
 	// secure server gives a caller without a token the role "anyone".
 	if identity.Name == "" && identity.Role != api.RoleAnyone {
-		openBrowser(ctx, cmd, server+page)
+		openBrowser(ctx, cmd, server+page, false /* hasCode */)
 		return nil
 	}
 
@@ -76,7 +74,7 @@ func open(ctx context.Context, cmd *cli.Command) error {
 	// The code is in the URL's fragment, which browsers do not include in requests.
 	login := "/login?" + url.Values{"next": {page}}.Encode() + "#" + code.Code
 	if client.TLSConfig() == nil || hasPublicCertificate(ctx, server) {
-		openBrowser(ctx, cmd, server+login)
+		openBrowser(ctx, cmd, server+login, true /* hasCode */)
 		return nil
 	}
 
@@ -95,7 +93,7 @@ func open(ctx context.Context, cmd *cli.Command) error {
 	defer context.AfterFunc(ctx, func() { _ = forwarder.Close() })() // open pages just lose their connection
 
 	cmdutil.Notef(cmd, "forwarding to %s as %s until you press Ctrl-C", client.Servers, identity.Name)
-	openBrowser(ctx, cmd, "http://"+listener.Addr().String()+login)
+	openBrowser(ctx, cmd, "http://"+listener.Addr().String()+login, true /* hasCode */)
 	if err := forwarder.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("forward: %w", err)
 	}
@@ -112,27 +110,4 @@ func hasPublicCertificate(ctx context.Context, server string) bool {
 	// This client does not know the cluster's CA, so a request over HTTPS succeeds only with a public certificate.
 	_, err := client.CA(ctx)
 	return err == nil && strings.HasPrefix(server, "https:")
-}
-
-// openBrowser prints an address, and opens it if there is a browser.
-func openBrowser(ctx context.Context, cmd *cli.Command, address string) {
-	fmt.Fprintln(cmd.Writer, address)
-	if cmd.Bool("no-browser") {
-		return
-	}
-
-	opener := []string{"xdg-open"}
-	switch runtime.GOOS {
-	case "darwin":
-		opener = []string{"open"}
-	case "windows":
-		opener = []string{"rundll32", "url.dll,FileProtocolHandler"}
-	}
-
-	browser := child.Command(context.WithoutCancel(ctx), opener[0], append(opener[1:], address)...)
-	if err := browser.Start(); err != nil {
-		cmdutil.Notef(cmd, "no browser was started (%v); open the address yourself", err)
-		return
-	}
-	go func() { _ = browser.Wait() }() // the address is printed in any case
 }
