@@ -120,6 +120,7 @@ func policyRollbackCommand() *cli.Command {
 		ArgsUsage: "NAME VERSION | NAME@VERSION | FILE",
 		Description: `Stores the older version, or the one with the settings of FILE, as the next version. None is deleted.
 ` + followersHelp + `
+So do campaigns that have not reached the restored version.
 
 Example:
    hone policy rollback careful@3 --reason "the last two made the worst slice worse"`,

@@ -204,3 +204,55 @@ func TestAnotherOwnersPolicyIsReplacedOnlyOnPurposeC52(t *testing.T) {
 		w.Must("POST", "/v1/policies?expected=2", "name: plain\nowner: roads\n")
 	})
 }
+
+// The campaign c begins with version 1. The steps put and canary store new settings. Like those, promote, withdraw and
+// rollback store the next version.
+func TestARollbackOnlyTakesACampaignBackC52(t *testing.T) {
+	for name, c := range map[string]struct{ steps, want string }{
+		"it has stayed behind":             {"put, put, rollback 2", "plain@1"},
+		"it has gone on":                   {"put, adopt 2, put, adopt 3, rollback 2", "plain@4"},
+		"it was taken back by hand":        {"put, adopt 2, adopt 1, put, rollback 2", "plain@1"},
+		"it only tries a canary":           {"put, canary, rollback 2", "plain@1"},
+		"the canary was withdrawn":         {"canary, withdraw, rollback 2", "plain@1"},
+		"its later version is a rollback":  {"put, put, adopt 3, rollback 1, rollback 2", "plain@4"},
+		"a rollback is undone":             {"canary, promote, rollback 1, rollback 3", "plain@5"},
+		"a rollback is restored":           {"canary, promote, rollback 1, canary, promote, rollback 4", "plain@7"},
+		"an extension skips it":            {"finish, put, put, rollback 2, extend", "plain@1"},
+		"an extension gets the promotion":  {"finish, canary, promote, put, put, rollback 4, extend", "plain@3"},
+		"an extension gets both":           {"finish, canary, promote, canary, promote, rollback 3, extend", "plain@6"},
+		"an extension needs neither":       {"finish, canary, promote, rollback 1, extend", "plain@1"},
+		"an extension gets an undone undo": {"finish, canary, promote, rollback 1, rollback 3, extend", "plain@5"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, coordinator.Options{}, func(_ *testing.T, w *world) {
+				steps, isFinished := strings.CutPrefix(c.steps, "finish, ")
+				if isFinished {
+					w.learning(twoRounds)
+				} else {
+					w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
+					w.Must("POST", "/v1/policies", "name: plain\n")
+					w.startCampaign("c", "policy: plain")
+				}
+
+				for i, step := range strings.Split(steps, ", ") {
+					settings := fmt.Sprintf("name: plain\nfloor: 0.4%d\n", i+1)
+					switch verb, version, _ := strings.Cut(step, " "); verb {
+					case "put":
+						w.Must("POST", "/v1/policies", settings)
+					case "canary":
+						w.Must("POST", tenPercent, settings)
+					case "adopt":
+						w.Must("POST", "/v1/campaigns/c/policy", `{"version":`+version+`}`)
+					case "rollback":
+						w.Must("POST", plainRoutes+verb, `{"reason":"worse","version":`+version+`}`)
+					case "extend":
+						w.Must("POST", "/v1/campaigns/c/extend", `{"samples":300,"rounds":3}`)
+					default:
+						w.Must("POST", plainRoutes+verb, `{}`)
+					}
+				}
+				w.wantPolicies(map[string]string{"c": c.want})
+			})
+		})
+	}
+}

@@ -65,6 +65,41 @@ func exemption(ctx context.Context, s *state.State, c *state.Campaign, rollout *
 	return ""
 }
 
+// versionsUsed returns the versions of its policy that a campaign has had, ending with the present one. The state does
+// not record the version at its creation, so that of the first round stands in.
+func versionsUsed(s *state.State, c *state.Campaign) (versions []int) {
+	first, isDecided := s.Definition(c.Campaign.Name, 1)
+	if isDecided && spec.PolicyReference([]byte(c.Document)) == c.Campaign.Policy {
+		versions = append(versions, first.Round.PolicyVersion)
+	}
+	for _, amendment := range c.Amendments {
+		if amendment.Policy == c.Campaign.Policy {
+			versions = append(versions, amendment.PolicyVersion)
+		}
+	}
+	return append(versions, c.PolicyVersion)
+}
+
+// takesBack reports whether a rollback to a version takes a campaign back, and so switches it (C52). used is as from
+// [versionsUsed]. The campaign must be on a later version. Since a rollback gives old settings a new number, the
+// campaign's settings must be the newer ones too, unless it has had the restored ones before.
+func takesBack(versions []state.PolicyVersion, used []int, restored int) bool {
+	// origin returns the first stable version that has a version's settings, or else that version.
+	origin := func(version int) int {
+		for _, v := range lists.Head(versions, version) {
+			if version <= len(versions) && v.Canary == 0 && len(v.Policy.Changes(versions[version-1].Policy)) == 0 {
+				return v.Policy.Version
+			}
+		}
+		return version
+	}
+
+	present := used[len(used)-1]
+	target := origin(restored)
+	hasHadThem := slices.ContainsFunc(used, func(version int) bool { return origin(version) == target })
+	return present > restored && (origin(present) > target || hasHadThem)
+}
+
 // rolloutPlan is what a promotion or a rollback does to the campaigns whose version has other settings.
 type rolloutPlan struct {
 	policy    *decide.Policy
@@ -77,7 +112,7 @@ type rolloutPlan struct {
 
 // planRollout plans the version that edit derives. It dry-runs every follower, because a campaign whose policy cannot
 // decide its next round would stall. The plan has no policy if the edit fails.
-func (c *routes) planRollout(ctx context.Context, name string, edit policyChange) *rolloutPlan {
+func (c *routes) planRollout(ctx context.Context, name string, restores int, edit policyChange) *rolloutPlan {
 	plan := &rolloutPlan{exempt: map[string]string{}, refused: map[string]string{}}
 	dryRuns := map[string]func() error{}
 	c.View(ctx, func(s *state.State) {
@@ -92,6 +127,9 @@ func (c *routes) planRollout(ctx context.Context, name string, edit policyChange
 
 		plan.policy = &put.Policy
 		plan.rollout = newRollout(s, plan.policy)
+		if plan.rollout != nil {
+			plan.rollout.Restores = restores
+		}
 		for _, campaign := range s.Campaigns() {
 			if campaign.Campaign.Policy != name || campaign.State == state.Closed || usesSettings(s, &campaign, plan.policy) {
 				continue
@@ -101,6 +139,8 @@ func (c *routes) planRollout(ctx context.Context, name string, edit policyChange
 			switch reason := exemption(ctx, s, &campaign, plan.rollout); {
 			case reason != "":
 				plan.exempt[follower.Campaign] = reason
+			case restores > 0 && !takesBack(versions, versionsUsed(s, &campaign), restores):
+				plan.exempt[follower.Campaign] = fmt.Sprintf("it is not ahead of version %d", restores)
 			case !hasRoundsToDecide(&campaign):
 				plan.finished++
 			default:
@@ -132,11 +172,7 @@ func usesSettings(s *state.State, c *state.Campaign, policy *decide.Policy) bool
 func (c *routes) rollOut(
 	ctx context.Context, name string, request api.Because, restores int, edit policyChange,
 ) (api.PolicyEdited, error) {
-	plan := c.planRollout(ctx, name, edit)
-	if plan.rollout != nil {
-		plan.rollout.Restores = restores
-	}
-
+	plan := c.planRollout(ctx, name, restores, edit)
 	out, err := c.editPolicy(ctx, name, request,
 		func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 			put, err := edit(s, latest)
@@ -188,8 +224,8 @@ func (c *routes) describeRollout(ctx context.Context, out *api.PolicyPut, plan *
 	}
 }
 
-// missedRollout returns the latest promotion or rollback that a campaign has missed because it had no round left, and a
-// dry run of that version. It returns 0 if there is none, or if a user has chosen the campaign's version since.
+// missedRollout returns the version to which the promotions and rollbacks would have taken a campaign, had it had a round
+// left, and a dry run of that version. It returns 0 if the campaign stays, as when a user has chosen its version since.
 func missedRollout(ctx context.Context, s *state.State, c *state.Campaign) (version int, check func() error) {
 	if hasRoundsToDecide(c) {
 		return 0, nil
@@ -202,18 +238,24 @@ func missedRollout(ctx context.Context, s *state.State, c *state.Campaign) (vers
 		}
 	}
 
-	for _, v := range slices.Backward(s.PolicyVersions(c.Campaign.Policy)) {
-		if v.Rollout == nil || v.Canary > 0 {
+	versions := s.PolicyVersions(c.Campaign.Policy)
+	used := versionsUsed(s, c)
+	var reached *decide.Policy
+	for _, v := range versions {
+		isMissed := v.Rollout != nil && v.Canary == 0 && v.Policy.Version > c.PolicyVersion && v.At >= chosenAt
+		if !isMissed || exemption(ctx, s, c, v.Rollout) != "" {
 			continue
 		}
-		isNewer := v.Policy.Version > c.PolicyVersion && v.At >= chosenAt
-		if !isNewer || usesSettings(s, c, v.Policy) || exemption(ctx, s, c, v.Rollout) != "" {
-			break
+		if v.Rollout.Restores == 0 || takesBack(versions, used, v.Rollout.Restores) {
+			reached = v.Policy
+			used = append(used, v.Policy.Version)
 		}
-		return v.Policy.Version, dryRun(s, c, decide.Arms{Stable: v.Policy},
-			fmt.Sprintf("follow %s@%d", v.Policy.Name, v.Policy.Version))
 	}
-	return 0, nil
+
+	if reached == nil || usesSettings(s, c, reached) {
+		return 0, nil
+	}
+	return reached.Version, dryRun(s, c, decide.Arms{Stable: reached}, fmt.Sprintf("follow %s@%d", reached.Name, reached.Version))
 }
 
 // canaryUsers returns the campaigns with rounds to decide that would try a canary of a policy.
