@@ -6,6 +6,8 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -247,6 +249,39 @@ func TestAssetsC37(t *testing.T) {
 	if code, _, stderr := hone(t, "", "dataset", "export", "c@1", "--to", filepath.Join(dir, "again"), "--server", c.server); code == 0 || !strings.Contains(stderr, `"metal/m3" (CC-BY-NC-4.0)`) {
 		t.Errorf("an export with a forbidden licence: exit code %d: %s", code, stderr)
 	}
+	r.refusesForbiddenLicence(filepath.Join(dir, "metal", "m3.obj"))
+}
+
+// refusesForbiddenLicence tries every download while campaign c forbids the licence of metal/m3, and campaign d does not.
+func (r assetRun) refusesForbiddenLicence(file string) {
+	const onlyInC = "SELECT min(sample) FROM s.sample_assets WHERE name = '%s' AND sample NOT IN (SELECT digest FROM s.samples WHERE campaign = 'd')"
+	forbidden, sound := r.query(onlyInC, "metal/m3"), r.query(onlyInC, "glass/m0")
+	r.expect("dataset publish both --from c@1 --from d@1", 0)
+	expect := func(want int, path, body string) {
+		r.t.Helper()
+		method := map[bool]string{true: http.MethodGet, false: http.MethodPost}[body == ""]
+		request, err := http.NewRequestWithContext(r.ctx, method, r.server+path, strings.NewReader(body))
+		noError(r.t, err)
+		request.Header.Set("Content-Type", "application/json")
+		response, err := http.DefaultClient.Do(request)
+		noError(r.t, err)
+		defer response.Body.Close()
+		if text, _ := io.ReadAll(response.Body); response.StatusCode != want {
+			r.t.Errorf("%s %s: status %d, want %d: %.300q", path, body, response.StatusCode, want, text)
+		}
+	}
+	download := func(want int) {
+		expect(want, "/v1/samples/"+forbidden, "")
+		expect(want, "/v1/samples", fmt.Sprintf(`{"digests": [%q, %q]}`, sound, forbidden))
+		expect(want, "/v1/samples", `{"dataset": "c@1", "rows": [0]}`) // as Python reads
+		expect(want, "/v1/samples", `{"dataset": "both@1", "rows": [0]}`)
+		expect(http.StatusOK, "/v1/samples", `{"dataset": "d@1", "rows": [0]}`)
+		expect(http.StatusOK, "/v1/samples/"+sound, "")
+	}
+
+	download(http.StatusConflict)
+	r.expect("asset import "+file+" --prefix metal/ --license CC0-1.0", 0)
+	download(http.StatusOK)
 }
 
 // rank posts outcomes that fail on one asset and scores that favour another, and expects to find exactly these.

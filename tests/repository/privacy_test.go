@@ -34,6 +34,7 @@ var seesEverything = map[string]string{
 	"server/httpapi/deletions/copies.go":                 "only operators erase",
 
 	"server/httpapi/deletions/rows.go:schemaOf": "SQL on a space from the caller's view",
+	"server/httpapi/datasets/licences.go":       "SQL on campaigns from the caller's view",
 	"server/httpapi/datasets/reuse.go":          "SQL on campaigns from the caller's view",
 	"server/httpapi/campaigns/forecast.go":      "SQL on a campaign from the caller's view",
 	"server/httpapi/campaigns/spending.go":      "SQL on a campaign from the caller's view",

@@ -122,14 +122,17 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 }
 
 // usedAssets lists the assets of a version, with their current licences.
-func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.DatasetAssets, err error) {
-	out.Assets = []api.UsedAsset{}
+func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (api.DatasetAssets, error) {
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	if err != nil {
-		return out, err
+		return api.DatasetAssets{}, err
 	}
+	return c.assetsIn(ctx, &d)
+}
 
-	x, err := c.newExpansion(ctx, &d)
+func (c *routes) assetsIn(ctx context.Context, d *state.DatasetVersion) (out api.DatasetAssets, err error) {
+	out.Assets = []api.UsedAsset{}
+	x, err := c.newExpansion(ctx, d)
 	if err != nil {
 		return out, err
 	}
@@ -189,7 +192,7 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 
 	if len(out.Assets) != len(uses) {
 		return out, fmt.Errorf("the catalogue has %d of the %d assets of %s@%d",
-			len(out.Assets), len(uses), in.Name, in.Version)
+			len(out.Assets), len(uses), d.Name, d.Version)
 	}
 	return out, nil
 }

@@ -13,5 +13,5 @@
 //
 // # Rules
 //
-// C7 (probes are published under another name only on explicit request).
+// C7 (probes are published under another name only on explicit request), C37 (no sample with a forbidden licence is served).
 package datasets

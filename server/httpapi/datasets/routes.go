@@ -3,6 +3,7 @@ package datasets
 import (
 	"github.com/danielgtaylor/huma/v2"
 
+	"hone/internal/lru"
 	"hone/server/httpapi/route"
 )
 
@@ -11,6 +12,9 @@ type routes struct {
 	*route.Server
 	addresses  addressCache
 	prefetcher *prefetcher
+	// licences caches licencesOf, and licenceRefusals the results of checkVersionLicences, which may be nil.
+	licences        lru.Cache[string, []string]
+	licenceRefusals lru.Cache[string, error]
 }
 
 // Register adds the routes for datasets, samples, the lake and long-running operations.

@@ -144,13 +144,16 @@ func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Add
 	if err == nil {
 		err = route.CheckNotExpired(&d)
 	}
+	if err == nil {
+		err = c.checkVersionLicences(ctx, &d)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return c.addresses.lookup(ctx, &d, w.Rows)
 }
 
-// locate returns the addresses of samples.
+// locate returns the addresses of samples that may be downloaded.
 func (c *routes) locate(ctx context.Context, digests []loop.Digest) ([]loop.Address, error) {
 	found, err := c.Samples.Locate(ctx, digests)
 	if err != nil {
@@ -165,7 +168,7 @@ func (c *routes) locate(ctx context.Context, digests []loop.Digest) ([]loop.Addr
 			return nil, c.SampleNotFound(ctx, d)
 		}
 	}
-	return addresses, nil
+	return addresses, c.checkSampleLicences(ctx, digests)
 }
 
 // leadingSamples is the number of samples that are read before the status is sent. A client knows that a sample is
