@@ -33,7 +33,7 @@ const (
 // Attention is something that needs a person.
 type Attention struct {
 	ID        string `json:"id" example:"proposal/night-shift/2/0" doc:"Stays the same until the matter is resolved, even if its figures change"`
-	Kind      string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full, its view fails, or a node does not respond. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await judgements, examples await labels, or an alert is open. worker: a worker or gate machine is held, or workers were lost"`
+	Kind      string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full, its view fails, a node does not respond, or a restored webhook lacks its URL. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await judgements, examples await labels, or an alert is open. worker: a worker or gate machine is held, or workers were lost"`
 	Summary   string `json:"summary" doc:"Plain text: one sentence, or several for an alert"`
 	Command   string `json:"command" example:"hone round preview night-shift" doc:"The command to start with"`
 	Campaign  string `json:"campaign,omitempty"`
