@@ -204,3 +204,36 @@ func TestScheduledJobs(t *testing.T) {
 		}
 	})
 }
+
+func TestALeaderRemovesTheCredentialsThatAnEarlierReleaseHasStoredC38(t *testing.T) {
+	periodic := &snapshotStore{content: map[int64][]byte{}}
+	saved := &snapshotStore{content: map[int64][]byte{}}
+	inWorld(t, coordinator.Options{Snapshots: periodic, SavedSnapshots: saved}, func(t *testing.T, w *world) {
+		endpoint := state.Endpoint{Name: "team", URL: "https://chat.example/hidden", Secret: "whsec_hidden", Format: "json"}
+		w.Propose(state.Command{PutWebhook: &state.PutWebhook{Endpoint: endpoint}})
+		snapshot, err := w.Node.Snapshot()
+		now := time.Now()
+		err = errors.Join(err, periodic.PutSnapshot(t.Context(), now, snapshot.Encode), saved.PutSnapshot(t.Context(), now, snapshot.Encode))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.Propose(state.Command{PutWebhook: &state.PutWebhook{Endpoint: state.Endpoint{Name: "team"}, Version: 1}})
+		hasCredentials := func(s *snapshotStore) (found bool) {
+			s.edit(func() { found = bytes.Contains(s.content[now.UnixMicro()], []byte("hidden")) })
+			return found
+		}
+
+		periodic.edit(func() { periodic.full = true })
+		w.Restart()
+		w.Pass(time.Minute)
+		if !hasCredentials(periodic) || hasCredentials(saved) {
+			t.Errorf("with one full disk, credentials remain: periodic %v, saved %v", hasCredentials(periodic), hasCredentials(saved))
+		}
+
+		periodic.edit(func() { periodic.full = false })
+		w.Pass(10 * time.Minute)
+		if hasCredentials(periodic) || periodic.restorable(w) != 1 || saved.restorable(w) != 1 {
+			t.Error("a snapshot has kept its credentials, or is lost")
+		}
+	})
+}

@@ -12,6 +12,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -20,6 +21,8 @@ import (
 //	kind      is taken                       goes
 //	periodic  by the leader, on a schedule   when there are enough newer ones, or it has deleted or expired data
 //	saved     when a user downloads one      after SavedSnapshotLifetime, or when it has erased data
+//
+// Neither has a credential. The user's own file has them.
 
 // SavedSnapshotLifetime is how long the lake keeps the objects that a downloaded snapshot needs.
 const SavedSnapshotLifetime = 30 * 24 * time.Hour
@@ -74,7 +77,65 @@ func (c *Coordinator) SaveSnapshot(ctx context.Context) (encode func(io.Writer) 
 	if c.options.SavedSnapshots == nil {
 		return snapshot.Encode, nil
 	}
-	return snapshot.Encode, c.options.SavedSnapshots.PutSnapshot(ctx, time.Now(), snapshot.Encode)
+	return snapshot.Encode, putSnapshot(ctx, c.options.SavedSnapshots, time.Now(), snapshot)
+}
+
+// putSnapshot is the only way in which the state reaches the lake (C38).
+func putSnapshot(ctx context.Context, store Snapshots, at time.Time, snapshot *state.Snapshot) error {
+	return store.PutSnapshot(ctx, at, snapshot.WithoutCredentials().Encode)
+}
+
+// removeStoredCredentials rewrites the snapshots in which releases up to 0.8 have stored credentials. It runs in every
+// term, because such a release may have led the previous one. It retries until it has read every snapshot.
+func (t *term) removeStoredCredentials(ctx context.Context) error {
+	var mayHaveHadWebhooks bool
+	t.node.View(func(s *state.State) { mayHaveHadWebhooks = s.ConfigVersion() > 0 })
+	if !mayHaveHadWebhooks {
+		return nil
+	}
+
+	for {
+		var failures []error
+		for _, store := range []Snapshots{t.options.Snapshots, t.options.SavedSnapshots} {
+			stored, err := t.storedSnapshots(ctx, store)
+			failures = append(failures, err)
+			for _, at := range stored {
+				failures = append(failures, t.removeCredentials(ctx, store, at))
+			}
+		}
+
+		err := errors.Join(failures...)
+		if err == nil || ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		t.log.Warn("cannot check that the lake's snapshots have no credentials; retrying", "error", err)
+		wait.Sleep(ctx, retryJobAfter)
+	}
+}
+
+// removeCredentials rewrites one snapshot, if it has credentials. The lock keeps it from bringing back a deleted one.
+func (t *term) removeCredentials(ctx context.Context, store Snapshots, at time.Time) error {
+	t.coordinator.snapshotMu.Lock()
+	defer t.coordinator.snapshotMu.Unlock()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+
+	s, err := readSnapshot(ctx, store, at)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // replaced by a newer one
+	}
+	if err != nil {
+		return fmt.Errorf("the snapshot of %s: %w", at.Format(time.RFC3339), err)
+	}
+	if !s.HasCredentials() {
+		return nil
+	}
+
+	if err := t.claimLake(ctx); err != nil {
+		return err
+	}
+	return putSnapshot(ctx, store, at, s.Snapshot())
 }
 
 // snapshot stores the state in the lake, and then deletes all but the newest keep snapshots (C38).
@@ -94,7 +155,7 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 	}
 
 	store := t.options.Snapshots
-	if err := store.PutSnapshot(ctx, time.UnixMicro(snapshot.Time()), snapshot.Encode); err != nil {
+	if err := putSnapshot(ctx, store, time.UnixMicro(snapshot.Time()), snapshot); err != nil {
 		return err
 	}
 
@@ -172,7 +233,9 @@ func (t *term) currentSavedSnapshots(ctx context.Context, dryRun bool) (kept []t
 			continue
 		}
 		if !dryRun {
+			t.coordinator.snapshotMu.Lock() // see removeCredentials
 			err = errors.Join(err, store.DeleteSnapshot(ctx, at))
+			t.coordinator.snapshotMu.Unlock()
 		}
 	}
 	if early > 0 && !dryRun {

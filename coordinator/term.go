@@ -137,6 +137,7 @@ func (t *term) run() error {
 	start(t.reportMeters)
 	start(t.replicateHolds)
 	start(t.solvePlans)
+	start(t.removeStoredCredentials)
 
 	// The other jobs depend on optional components.
 	if t.options.Uploads != nil && t.options.Collection != nil {

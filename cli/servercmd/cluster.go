@@ -309,6 +309,11 @@ func restoreCluster(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	cmdutil.Notef(cmd, "Changes after %s are lost.", info.At.Format(time.RFC3339))
+	for _, hook := range restored.State.Webhooks() {
+		if hook.LacksCredentials() {
+			cmdutil.Notef(cmd, "Set webhook %s again: the lake has neither its URL nor its secret.", hook.Name)
+		}
+	}
 	reportMissedDeletions(ctx, cmd.ErrWriter, store, restored.State)
 	return showSnapshot(cmd, info, "created node "+node+" in "+dir)
 }

@@ -8,6 +8,7 @@ import (
 )
 
 // Endpoint is where and how a webhook's messages are sent. URL and Secret are confidential: never log or show them.
+// Both are empty after a restore from the lake: see [Snapshot.WithoutCredentials].
 type Endpoint struct {
 	Name   string `cbor:"1,keyasint"`
 	URL    string `cbor:"2,keyasint,omitempty"`
@@ -16,6 +17,9 @@ type Endpoint struct {
 	// Owner, if set, limits the messages to that owner's campaigns and budget.
 	Owner string `cbor:"5,keyasint,omitempty"`
 }
+
+// LacksCredentials reports whether an operator must set the webhook again.
+func (e *Endpoint) LacksCredentials() bool { return e.URL == "" }
 
 // Webhook is an endpoint, with the record of the items that were announced to it. An item is something that needs a
 // user's attention, such as a stalled campaign.
@@ -94,6 +98,25 @@ func (s *State) announce(c *Announce) Event {
 
 	s.budgeting.webhooks[c.Webhook] = hook
 	return Configured{}
+}
+
+// WithoutCredentials returns the snapshot for the lake, which analysts and gate machines read (C38). It keeps the rest of
+// each webhook, so that a restored cluster can ask for the credentials, and announces nothing twice. A token needs no
+// change, because the state has only the hashes of its random secret.
+func (f *Snapshot) WithoutCredentials() *Snapshot {
+	public := &Snapshot{f.state}
+	public.state.budgeting.webhooks = make(map[string]Webhook, len(f.state.budgeting.webhooks))
+	for name, hook := range f.state.budgeting.webhooks {
+		hook.URL = ""
+		hook.Secret = ""
+		public.state.budgeting.webhooks[name] = hook
+	}
+	return public
+}
+
+// HasCredentials reports whether [Snapshot.WithoutCredentials] would remove anything.
+func (s *State) HasCredentials() bool {
+	return slices.ContainsFunc(s.Webhooks(), func(hook Webhook) bool { return !hook.LacksCredentials() })
 }
 
 // Webhook returns a webhook by name.

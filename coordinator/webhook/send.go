@@ -30,6 +30,9 @@ const (
 	maxURL  = 4096
 )
 
+// ErrNoCredentials is the problem of a webhook that a snapshot in the lake has restored.
+var ErrNoCredentials = errors.New("a restore from the lake has left it without its URL and secret")
+
 // Check validates an endpoint. Its errors repeat neither the URL nor the secret.
 func Check(e *state.Endpoint) error {
 	u, err := url.Parse(e.URL)
@@ -65,6 +68,9 @@ func signature(key []byte, id, timestamp string, body []byte) string {
 func (a *Announcer) send(
 	ctx context.Context, target *state.Endpoint, m *message,
 ) (retryAfter time.Duration, err error) {
+	if target.LacksCredentials() {
+		return 0, ErrNoCredentials
+	}
 	key, err := signingKey(target.Secret)
 	if err != nil {
 		return 0, err

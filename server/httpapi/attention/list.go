@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/budget"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/coordinator/webhook"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/server/experiments"
@@ -30,6 +31,7 @@ type Facts struct {
 	// Labels are the items of the label requests that wait, Alerts those of the open alerts, and PublicData those of the
 	// spaces whose real data are public by default.
 	Labels, Alerts, PublicData []api.Attention
+	Webhooks                   []state.Webhook
 	// Node is the name of a server node. Problems says, for each part of it, why it fails, or "".
 	Node     string
 	Problems map[string]string
@@ -104,7 +106,7 @@ func List(f *Facts) []api.Attention {
 		}
 	}
 
-	items = append(items, f.losses()...)
+	items = slices.Concat(items, f.losses(), f.restoredWebhooks())
 	for _, h := range f.Held {
 		items = append(items, api.Attention{
 			Kind:    api.AttentionWorker,
@@ -155,6 +157,29 @@ func (f *Facts) losses() (items []api.Attention) {
 		Summary: humanize.Count(len(names), "worker") + " disconnected while generating, and did not return: " +
 			humanize.List(humanize.Abbreviate(names, 8)),
 	})
+}
+
+// restoredWebhooks returns an item for each webhook that an operator must set again (C38).
+func (f *Facts) restoredWebhooks() (items []api.Attention) {
+	for _, hook := range f.Webhooks {
+		if !hook.LacksCredentials() {
+			continue
+		}
+
+		command := "hone webhook set " + hook.Name + " - --format " + hook.Format
+		if hook.Owner != "" {
+			command += " --owner " + humanize.ShellQuote(hook.Owner)
+		}
+		items = append(items, api.Attention{
+			Kind:    api.AttentionStalled,
+			ID:      itemID(api.AttentionStalled, "", "webhook", hook.Name),
+			Owner:   hook.Owner,
+			Command: command,
+			Summary: fmt.Sprintf("Webhook %s announces nothing: %v. Set it again, with its secret in HONE_WEBHOOK_SECRET, "+
+				"or delete it", hook.Name, webhook.ErrNoCredentials),
+		})
+	}
+	return items
 }
 
 // items returns what a campaign needs from a person.

@@ -86,6 +86,9 @@ func (c *routes) describe(w state.Webhook) api.Webhook {
 		Pending: status.Pending,
 		Problem: status.Problem,
 	}
+	if w.LacksCredentials() {
+		out.Problem = webhook.ErrNoCredentials.Error()
+	}
 	if w.At != 0 {
 		out.Delivered = route.RFC3339(w.At)
 	}

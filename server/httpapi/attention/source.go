@@ -46,6 +46,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		facts.Held = heldWorkers(s, l, now)
 		facts.Lost = l.LostWorkers()
+		facts.Webhooks = s.Webhooks()
 		facts.Labels = awaitedLabels(s, now)
 		facts.Alerts = openAlerts(s, now)
 		facts.PublicData = publicData(s, route.AccessOf(ctx).CanSee)
