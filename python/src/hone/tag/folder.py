@@ -13,6 +13,7 @@ on each view. The directory holds:
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import time
@@ -173,6 +174,9 @@ class Folder:
         file = self.place / f"seen-{FORMAT}" / (view.name.replace("/", "--") + ".npz")
         cache: dict[str, Array] = {}
         if file.exists():
+            if file.parent.stat().st_mode & 0o007:  # the features of real images are not for other users
+                with contextlib.suppress(OSError):
+                    file.parent.chmod(0o700)
             with np.load(file) as saved:
                 cache = dict(zip(saved["digests"].tolist(), saved["rows"]))
 
@@ -184,7 +188,7 @@ class Folder:
             cache[picture.digest] = row.astype(np.float32)
             progress(number)
             if number == len(new) or time.monotonic() - saved_at > SAVE_INTERVAL:
-                file.parent.mkdir(exist_ok=True)
+                file.parent.mkdir(mode=0o700, exist_ok=True)
                 _replace(file, lambda to: np.savez(to, digests=list(cache), rows=np.stack(list(cache.values()))))
                 saved_at = time.monotonic()
 
