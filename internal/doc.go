@@ -21,6 +21,7 @@
 //   - [hone/internal/lists]: operations on slices that the standard library lacks
 //   - [hone/internal/lru]: a cache that is bounded in bytes
 //   - [hone/internal/ports]: the ports of the servers that tests start
+//   - [hone/internal/private]: closing the folders with real data to other users
 //   - [hone/internal/rescue]: keeping the files that a command has moved into a folder that Hone deletes
 //   - [hone/internal/retryafter]: the HTTP header Retry-After
 //   - [hone/internal/outage]: the error of an object store that does not respond

@@ -12,6 +12,7 @@ import (
 	"hone/internal/filelock"
 	"hone/internal/gitignore"
 	"hone/internal/invalid"
+	"hone/internal/private"
 	"hone/lake"
 	"hone/loop"
 )
@@ -41,15 +42,6 @@ func LockDir(dir string) (unlock func(), err error) {
 	return func() { _ = filelock.Close(file) }, nil
 }
 
-// restrictToOwner removes group and other permissions from an existing directory.
-func restrictToOwner(dir string) error {
-	info, err := os.Stat(dir)
-	if err != nil || info.Mode().Perm()&0o077 == 0 {
-		return err
-	}
-	return os.Chmod(dir, info.Mode()&^0o077)
-}
-
 // RequireLake checks that the directory of a cluster's lake exists, so that a mistyped path does not create a new,
 // empty lake.
 func RequireLake(location string) error {
@@ -68,8 +60,9 @@ func OpenLake(location, dir string, copyLimit int64) (*lake.Lake, error) {
 	}
 
 	store, err := lake.Open(lake.Options{Dir: cmp.Or(location, filepath.Join(dir, "lake"))})
-	if err == nil && location != "" { // the data directory ignores itself
+	if err == nil && location != "" { // the data directory does both for its own lake
 		gitignore.All(location)
+		_ = private.Close(location, private.ChosenGroup) // a server reports a failure
 	}
 	return store, err
 }

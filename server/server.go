@@ -15,6 +15,7 @@ import (
 	"hone/coordinator"
 	"hone/internal/cleanup"
 	"hone/internal/invalid"
+	"hone/internal/private"
 	"hone/program"
 	"hone/program/child"
 	"hone/report"
@@ -109,8 +110,8 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	defer unlock()
 
-	if err := restrictToOwner(o.Dir); err != nil {
-		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
+	if err := errors.Join(private.Close(o.Dir, private.Owner), private.Close(o.Lake, private.ChosenGroup)); err != nil {
+		o.Logger.Warn("other users of this machine may be able to read the data directory or the lake", "error", err)
 	}
 
 	if wantsTLS {

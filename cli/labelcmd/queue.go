@@ -15,8 +15,8 @@ import (
 	"hone/api/queuename"
 	"hone/cli/cmdutil"
 	"hone/dataio/labelling"
-	"hone/internal/gitignore"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/loop"
 	media "hone/media/annotation"
 	"hone/media/imagefile"
@@ -99,10 +99,10 @@ func mainFile(cmd *cli.Command, sample *labelling.Sample, forBrowser bool) loop.
 // writeBeside writes a file whose path is relative to the folder of another file.
 func writeBeside(other, file string, content []byte) error {
 	file = filepath.Join(filepath.Dir(other), file)
-	if err := gitignore.MkdirAll(filepath.Dir(file)); err != nil {
+	if err := private.MkdirNamed(filepath.Dir(file)); err != nil {
 		return err
 	}
-	return os.WriteFile(file, content, 0o644)
+	return os.WriteFile(file, content, 0o640)
 }
 
 // noteDeletedVersions names the first answers for examples whose files have gone with their dataset version.

@@ -13,9 +13,9 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/internal/gitignore"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/loop"
 	"hone/report"
 	"hone/spec/usage"
@@ -79,7 +79,7 @@ func download(
 // saveMembers writes a sample's files into dir, as SAMPLE.EXT. The names come from the server, so it rejects any that
 // would lead out of dir.
 func saveMembers(dir, sample string, members []loop.Member) error {
-	if err := gitignore.MkdirAll(dir); err != nil {
+	if err := private.MkdirNamed(dir); err != nil {
 		return err
 	}
 
@@ -88,7 +88,7 @@ func saveMembers(dir, sample string, members []loop.Member) error {
 		if name != filepath.Base(name) {
 			return fmt.Errorf("%q is not a file name", name)
 		}
-		if err := os.WriteFile(filepath.Join(dir, name), m.Bytes, 0o666); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), m.Bytes, 0o660); err != nil {
 			return err
 		}
 	}

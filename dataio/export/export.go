@@ -21,6 +21,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/loop"
 	"hone/loop/evidence"
 )
@@ -209,8 +210,10 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 
 	isGenerated := d.Campaign != "" || d.Origin == string(evidence.Synthetic) // a mix may have real examples
 	if o.Remote == nil && (!isGenerated || o.Validation != "") {
-		gitignore.All(destination.dir)
-		gitignore.All(destination.metadataDir)
+		for _, dir := range []string{destination.dir, destination.metadataDir} {
+			gitignore.All(dir)
+			_ = private.Close(dir, private.ChosenGroup) // some file systems have no modes
+		}
 	}
 
 	return &Export{

@@ -16,6 +16,7 @@ import (
 	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/internal/rescue"
 	"hone/loop"
 	"hone/spec/usage"
@@ -135,11 +136,16 @@ func (f *Folder) prepare() error {
 		return err
 	}
 
-	err := errors.Join(os.MkdirAll(f.Dir, 0o777), os.MkdirAll(f.Dir+aboutSuffix, 0o777))
+	err := f.create()
 	if err == nil && isFirst {
 		_, err = rescue.Mark(f.Dir)
 	}
 	return err
+}
+
+// create creates the folder and that of its metadata. Both may get real examples.
+func (f *Folder) create() error {
+	return errors.Join(private.MkdirAll(f.Dir, private.ChosenGroup), private.MkdirAll(f.Dir+aboutSuffix, private.ChosenGroup))
 }
 
 // Update makes the folder hold exactly the samples of a version, NAME@VERSION, and of the Further ones. The first call

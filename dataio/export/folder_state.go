@@ -2,7 +2,6 @@ package export
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
@@ -109,7 +108,7 @@ func (f *Folder) restore() error {
 			f.samples[key] = folderSample{s.Digest, s.Place, s.Weight, s.ImageHash, s.Broken, s.Line}
 		}
 	}
-	return errors.Join(os.MkdirAll(f.Dir, 0o777), os.MkdirAll(f.Dir+aboutSuffix, 0o777))
+	return f.create()
 }
 
 // keptLink matches the links to [keptImages], which are as old as those.

@@ -14,6 +14,7 @@ import (
 
 	"hone/internal/filetree"
 	"hone/internal/gitignore"
+	"hone/internal/private"
 )
 
 const (
@@ -38,14 +39,16 @@ func isOwnName(name string) bool {
 	})
 }
 
-// Mark records that an existing directory is a data directory, and keeps Hone's entries out of Git. It ignores a
-// failure, because a server must start even on a full disk. The directory is then recognised by its entries.
+// Mark records that an existing directory is a data directory, and keeps Hone's entries out of Git. It closes the
+// directory to other users, unless that has the user's files too. It ignores a failure, because a server must start even
+// on a full disk. The directory is then recognised by its entries.
 func Mark(dir string) {
 	if !hasMarker(dir) {
 		_ = os.WriteFile(filepath.Join(dir, markerFile), []byte(markerText), 0o644)
 	}
 	if hasOnlyOwnNames(dir) && !gitignore.IsUsers(dir) {
 		gitignore.All(dir)
+		_ = private.Close(dir, private.Owner)
 	} else {
 		gitignore.Entries(dir, ownNames...)
 	}

@@ -15,10 +15,13 @@ import (
 // File is the name of the file with Git's rules.
 const File = ".gitignore"
 
+// Everything is the content of that file in one of Hone's folders.
+const Everything = "*\n"
+
 // All makes Git ignore one of Hone's folders. It keeps an existing file of rules, with which a user may share the folder.
 func All(dir string) {
 	if path := filepath.Join(dir, File); !filetree.Exists(path) && !IsUsers(dir) {
-		_ = os.WriteFile(path, []byte("*\n"), 0o644)
+		_ = os.WriteFile(path, []byte(Everything), 0o644)
 	}
 }
 
@@ -27,15 +30,6 @@ func IsUsers(dir string) bool {
 	info, _ := os.Stat(dir) // a missing folder is the same as no other
 	working, _ := os.Stat(".")
 	return os.SameFile(info, working) || filetree.Exists(filepath.Join(dir, ".git"))
-}
-
-// MkdirAll creates a folder that the user has named. Git ignores the folder unless it has files already.
-func MkdirAll(dir string) error {
-	err := os.MkdirAll(dir, 0o777)
-	if err == nil && len(filetree.Entries(dir)) == 0 {
-		All(dir)
-	}
-	return err
 }
 
 // Entries makes Git ignore some entries of a folder that also has the user's files. They may have wildcards.

@@ -11,19 +11,6 @@ func rulesOf(dir string) string {
 	return string(content)
 }
 
-func TestOnlyAFolderWithoutTheUsersFilesIsIgnored(t *testing.T) {
-	t.Chdir(t.TempDir())
-	if err := os.MkdirAll("used/photos", 0o755); err != nil {
-		t.Fatal(err)
-	}
-
-	for dir, want := range map[string]string{"new/export": "*\n", "used": "", ".": ""} {
-		if err := MkdirAll(dir); err != nil || rulesOf(dir) != want {
-			t.Errorf("%s has the rules %q (%v), want %q", dir, rulesOf(dir), err, want)
-		}
-	}
-}
-
 func TestTheUsersRulesStay(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, File), []byte("build"), 0o644); err != nil {

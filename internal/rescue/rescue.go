@@ -13,6 +13,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/gitignore"
 	"hone/internal/lists"
+	"hone/internal/private"
 )
 
 // Dir is the folder of the kept files, within the working directory.
@@ -65,7 +66,8 @@ func Keep(files map[string]string) (string, error) {
 
 		err := store(dir, files)
 		gitignore.All(base)
-		if errors.Is(err, fs.ErrExist) { // another call has taken a name meanwhile
+		_ = private.Close(base, private.Owner) // the files are kept in any case
+		if errors.Is(err, fs.ErrExist) {       // another call has taken a name meanwhile
 			continue
 		}
 		return dir, err

@@ -20,6 +20,7 @@ import (
 	"hone/verdicts"
 
 	"github.com/google/renameio/v2"
+	"hone/internal/private"
 )
 
 // This file fills the folder that a run keeps. It is that of Hone's first campaign, and so already has the fitted space
@@ -68,7 +69,7 @@ func (r *experimentRun) saveReport(result *Result, figures *report.Numbers) erro
 		e.AboutRun = describeRun(result)
 	}
 
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := private.MkdirAll(dir, private.ChosenGroup); err != nil {
 		return err
 	}
 	if err := r.keepOtherVerdict(dir, result); err != nil {

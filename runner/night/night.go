@@ -13,6 +13,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/loop"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
@@ -97,7 +98,7 @@ func checkServer(ctx context.Context, client *api.Client) error {
 // openLog opens the night's log, which gets the messages of the steps and the output of the project's commands.
 func openLog(opening *workspace.Request, day string) (*os.File, error) {
 	path := files.Results{Dir: project.ResultsDir(opening.Project.LoopName())}.Log(day)
-	if err := errors.Join(workspace.CreateResultsDir(), os.MkdirAll(filepath.Dir(path), 0o755)); err != nil {
+	if err := errors.Join(workspace.CreateResultsDir(), private.MkdirAll(filepath.Dir(path), private.ChosenGroup)); err != nil {
 		return nil, err
 	}
 	log, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)

@@ -44,7 +44,7 @@ func (s *session) photographsName() string { return s.name + "-photographs" }
 
 // sorting returns the folder in which people label by moving files.
 func (s *session) sorting() *files.Sorting {
-	return &files.Sorting{Dir: filepath.Join(filepath.Dir(s.results.Dir), "to-label")}
+	return &files.Sorting{Dir: filepath.Join(filepath.Dir(s.results.Dir), project.SortingDir)}
 }
 
 // images returns one of the loop's folders with copies of photographs.

@@ -54,7 +54,9 @@ func (p *Project) NightlyExample() string {
 }
 
 // LoopName returns the name of the project's nightly loop. It leaves room for the suffixes of the loop's datasets.
-func (p *Project) LoopName() string { return fmt.Sprintf("%.28s-nightly", p.BaseCampaign.Name) }
+func (p *Project) LoopName() string { return fmt.Sprintf("%.28s", p.BaseCampaign.Name) + loopSuffix }
+
+const loopSuffix = "-nightly"
 
 func (p *Project) onPromotion() string {
 	if p.Nightly == nil {

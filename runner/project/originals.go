@@ -14,6 +14,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/gitignore"
 	"hone/internal/lists"
+	"hone/internal/private"
 )
 
 // This file recognises credentials and test data under other names.
@@ -60,7 +61,7 @@ func RecordImport(source string, files func() []string) error {
 	paths = lists.Filter(paths, func(path string) bool { return Exists(filepath.Join(root, path)) })
 
 	dir := InRoot(StateDir)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := private.MkdirAll(dir, private.ChosenGroup); err != nil {
 		return err
 	}
 	gitignore.All(dir)

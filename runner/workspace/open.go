@@ -159,6 +159,7 @@ func (w *Workspace) withLock(parent context.Context, purpose Purpose, body func(
 		return err
 	}
 	err = body(w.withKnownStart(ctx))
+	project.CloseFolders() // the project's commands may have added some
 	if closeErr := w.RecordFiles(); err == nil {
 		err = closeErr
 	}

@@ -7,6 +7,7 @@ import (
 	"image"
 	"image/png"
 	"io"
+	"io/fs"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -178,6 +179,41 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 	p.requireFile("hone-results/production/model", "first")
 	p.requireFile("uploaded", "first")
 	requireOutput(t, fmt.Sprint(p.play(4, "fourth", api.NightWaiting, "first").Loop.Steps), "rolled back", "hone model release")
+
+	p.hone(cmdutil.ExitOK, "dataset", "export", first.Photographs.Dataset, "--format", "files", "--to", "hone-export")
+	p.requireOnlyModelsAreOpen()
+}
+
+// requireOnlyModelsAreOpen checks which of Hone's files the other users of the machine can reach (C39).
+func (p *nightProject) requireOnlyModelsAreOpen() {
+	p.t.Helper()
+	isHones := regexp.MustCompile(`^(\.hone|hone-)`)
+	mayBeOpen := regexp.MustCompile(`^hone-results/(\.gitignore|production|c-nightly/promoted/.*|.*\.hone-created)$`)
+	hasOpenModel := false
+	noError(p.t, fs.WalkDir(os.DirFS(p.dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !isHones.MatchString(name) {
+			return err
+		}
+		info, err := entry.Info()
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && info.Mode()&0o007 == 0:
+			return fs.SkipDir
+		case !entry.IsDir() && !mayBeOpen.MatchString(name):
+			p.t.Errorf("every user can reach %s", name)
+		}
+		hasOpenModel = hasOpenModel || strings.HasSuffix(name, "/model")
+		return nil
+	}))
+
+	test, err := os.Stat(filepath.Join(p.dir, "test")) // it shows what the umask permits
+	noError(p.t, err)
+	sorting, err := os.Stat(filepath.Join(p.dir, "hone-results/to-label"))
+	noError(p.t, err)
+	if test.Mode().Perm() == 0o755 && (!hasOpenModel || sorting.Mode().Perm() != 0o770) {
+		p.t.Errorf("a service can read the model: %v; to-label has the mode %v", hasOpenModel, sorting.Mode())
+	}
 }
 
 func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {

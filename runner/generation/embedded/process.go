@@ -11,13 +11,14 @@ import (
 
 	"hone/internal/filelock"
 	"hone/internal/gitignore"
+	"hone/internal/private"
 	"hone/loop"
 	"hone/runner/project"
 )
 
 // Lock creates the state folder, and excludes other runs from it until the returned file is closed.
 func Lock(p *project.Project) (*os.File, error) {
-	if err := os.MkdirAll(project.StateDir, 0o755); err != nil {
+	if err := private.MkdirAll(project.StateDir, private.ChosenGroup); err != nil {
 		return nil, fmt.Errorf("%s must be writable: %w", p.Dir, err)
 	}
 
@@ -34,6 +35,7 @@ func Lock(p *project.Project) (*os.File, error) {
 	UnpublishAddress() // a killed run leaves it
 
 	gitignore.All(project.StateDir)
+	project.CloseFolders()
 	return f, nil
 }
 

@@ -1,13 +1,13 @@
 package files
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"hone/internal/filetree"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/runner/project"
 )
 
@@ -43,7 +43,7 @@ func (r Results) EmptyClasses(classes []string) []string {
 
 // SaveClasses keeps the classes of a night's model.
 func (r Results) SaveClasses(day string, classes Classes) error {
-	if err := os.MkdirAll(filepath.Join(r.Dir, classesDir), 0o755); err != nil {
+	if err := private.MkdirAll(filepath.Join(r.Dir, classesDir), private.ChosenGroup); err != nil {
 		return err
 	}
 	return project.WriteState(r.classesFile(day), classes)

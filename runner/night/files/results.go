@@ -2,7 +2,6 @@ package files
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/filetree"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/runner/project"
 	"hone/verdicts/promotion"
 )
@@ -17,7 +17,7 @@ import (
 // The folders within [Results].
 const (
 	logsDir       = "logs"
-	promotedDir   = "promoted"
+	promotedDir   = project.PromotedDir
 	classesDir    = "classes"
 	detectionsDir = "detections"
 )
@@ -33,7 +33,9 @@ func (r Results) OfNight(day string) string { return filepath.Join(r.Dir, day) }
 func (r Results) Log(day string) string { return filepath.Join(r.Dir, logsDir, day+".log") }
 
 // Production returns the link that leads to the model in production.
-func (r Results) Production() string { return filepath.Join(filepath.Dir(r.Dir), "production") }
+func (r Results) Production() string {
+	return filepath.Join(filepath.Dir(r.Dir), project.ProductionLink)
+}
 
 func (r Results) copyDir(day string) string { return filepath.Join(r.Dir, promotedDir, day) }
 
@@ -44,7 +46,7 @@ func (r Results) Promoted(n *api.Night) string {
 
 // SaveDetections keeps a detector's results on the fixed set, for as long as its model.
 func (r Results) SaveDetections(day string, detections any) error {
-	if err := os.MkdirAll(filepath.Join(r.Dir, detectionsDir), 0o755); err != nil {
+	if err := private.MkdirAll(filepath.Join(r.Dir, detectionsDir), private.ChosenGroup); err != nil {
 		return err
 	}
 	return project.WriteState(filepath.Join(r.Dir, detectionsDir, day+".json"), detections)

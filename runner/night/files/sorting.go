@@ -20,6 +20,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/sample"
@@ -98,7 +99,7 @@ func (s *Sorting) Offer(photographs []*plan.Photograph, classes []string) error 
 // another user than the people who sort.
 func makeSharedDir(dir string) error {
 	const groupReads, groupWrites = 0o040, 0o020
-	if err := os.MkdirAll(dir, 0o777); err != nil {
+	if err := private.MkdirAll(dir, private.Group); err != nil {
 		return err
 	}
 	if info, err := os.Stat(dir); err == nil && info.Mode()&groupReads != 0 {

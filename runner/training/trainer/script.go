@@ -19,6 +19,7 @@ import (
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/loop"
 	"hone/loop/arms"
 	loopspace "hone/loop/space"
@@ -242,5 +243,5 @@ func (t *Runner) ClearResults(line, dir string) error {
 		}
 		t.notef("%s: the training starts again. The files of the earlier one, such as checkpoints, are now in %s.", line, kept)
 	}
-	return os.MkdirAll(dir, 0o755)
+	return private.MkdirAll(dir, private.ChosenGroup)
 }

@@ -21,9 +21,9 @@ import (
 	"hone/dataio/groundtruth"
 	"hone/dataio/labelled"
 	"hone/internal/activity"
-	"hone/internal/gitignore"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/private"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/evidence"
@@ -178,7 +178,7 @@ func fileNames(items []api.LabelledItem) map[string]string {
 
 func (a *Asker) copyPhotographs(files map[string]string) error {
 	key := a.Script.Labels
-	if err := gitignore.MkdirAll(key.Folder); err != nil {
+	if err := private.MkdirNamed(key.Folder); err != nil {
 		return err
 	}
 
@@ -191,7 +191,7 @@ func (a *Asker) copyPhotographs(files map[string]string) error {
 		if existing, err := os.ReadFile(target); err == nil && string(existing) != string(content) {
 			return fmt.Errorf("%s is another image than %s in %s: move it, or name another folder", target, example, key.From)
 		}
-		if err := renameio.WriteFile(target, content, 0o644); err != nil {
+		if err := renameio.WriteFile(target, content, 0o640); err != nil {
 			return err
 		}
 	}
