@@ -188,7 +188,7 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 func (p *nightProject) requireOnlyModelsAreOpen() {
 	p.t.Helper()
 	isHones := regexp.MustCompile(`^(\.hone|hone-)`)
-	mayBeOpen := regexp.MustCompile(`^hone-results/(\.gitignore|production|c-nightly/promoted/.*|.*\.hone-created)$`)
+	mayBeOpen := regexp.MustCompile(`^hone-results/(\.gitignore|\.to-label\.json|production|c-nightly/promoted/.*|.*\.hone-created)$`) // the index has only digests
 	hasOpenModel := false
 	noError(p.t, fs.WalkDir(os.DirFS(p.dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || !isHones.MatchString(name) {
