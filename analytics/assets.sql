@@ -11,6 +11,18 @@ SELECT
 FROM main.asset_versions
 WHERE NOT replaced
 
+-- name: create_asset_licences
+-- The licence of each asset, for the spaces of an owner. If several owners have imported an asset, that owner's private
+-- description counts, and then the public one.
+-- setup: DROP MACRO TABLE _asset_licences
+CREATE MACRO _asset_licences(_owner) AS TABLE
+SELECT name, digest, license
+FROM main.asset_versions
+QUALIFY row_number() OVER (
+	PARTITION BY name, digest
+	ORDER BY CASE WHEN visibility IS DISTINCT FROM 'private' THEN 1 WHEN owner = _owner THEN 0 ELSE 2 END, owner
+) = 1
+
 -- name: create_sample_assets(schema)
 -- A sample stores its assets as slots in the asset list of its round's space version (C37).
 -- setup: DROP VIEW s.sample_assets

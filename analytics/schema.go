@@ -37,6 +37,7 @@ func fingerprint(formatRevision int) int32 {
 		columns: []column{{name: "factor", sqlName: "factor"}},
 	}
 	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), sharedViewsDDL(), l.viewsDDL())
+	fmt.Fprintln(h, queries.Text("create_asset_licences"))
 	for i := range sharedTables {
 		fmt.Fprintln(h, sharedTables[i].createSQL())
 	}

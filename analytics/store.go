@@ -144,7 +144,8 @@ func (s *store) create(ctx context.Context, cluster string) error {
 	for i := range sharedTables {
 		statements = append(statements, sharedTables[i].createSQL())
 	}
-	return s.execAll(ctx, append(statements, sharedViewsDDL()...))
+	statements = append(statements, sharedViewsDDL()...)
+	return s.execAll(ctx, append(statements, queries.Text("create_asset_licences")))
 }
 
 // execAll runs statements in one transaction.

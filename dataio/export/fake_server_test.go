@@ -116,7 +116,7 @@ func (s *fakeServer) list() {
 }
 
 func (s *fakeServer) dataset() api.Dataset {
-	return api.Dataset{Name: "loop", Version: 2, Samples: int64(len(s.rows)), Manifest: s.header.Manifest, Campaign: "loop", Split: "train"}
+	return api.Dataset{Name: "loop", Version: 2, Samples: int64(len(s.rows)), Manifest: s.header.Manifest, Campaign: "loop", Policy: "plain@1", Split: "train"}
 }
 
 func (s *fakeServer) serveRows(w http.ResponseWriter, r *http.Request) {
