@@ -16,6 +16,7 @@ import (
 	"hone/dataio/summary"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/spreadsheet"
 	"hone/media/annotation"
 	"hone/media/detection"
 )
@@ -252,6 +253,7 @@ func (b *Boxes) WriteCSV(path string) error {
 }
 
 func writeCSV(path string, lines [][]string) error {
+	lines = lists.Map(lines, func(cells []string) []string { return lists.Map(cells, spreadsheet.Escape) })
 	var content bytes.Buffer
 	if err := csv.NewWriter(&content).WriteAll(lines); err != nil {
 		return err
