@@ -30,8 +30,8 @@ func TestCSVHeadersAreNoFormulas(t *testing.T) {
 	v := w.run(t.TempDir()).latest(w)
 
 	var out bytes.Buffer
-	err := v.Stream(t.Context(), `SELECT 1 AS "@SUM(A1)", 2 AS "-3", 4 AS "+a"`, 0, api.CSV, &out)
-	if want := "'@SUM(A1),-3,'+a\n1,2,4\n"; err != nil || out.String() != want {
+	err := v.Stream(t.Context(), `SELECT 1 AS "@SUM(A1)", 2 AS "-3", 4 AS "+a()", '-10dB' AS "'=b"`, 0, api.CSV, &out)
+	if want := "'@SUM(A1),-3,'+a(),''=b\n1,2,4,-10dB\n"; err != nil || out.String() != want {
 		t.Errorf("%q, %v; want %q", &out, err, want)
 	}
 }

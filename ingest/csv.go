@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/spreadsheet"
 	"hone/internal/usertext"
 	"hone/loop"
 	"hone/loop/space"
@@ -42,6 +43,7 @@ func decodeCSV(r io.Reader, b *builder) error {
 	}
 
 	names = slices.Clone(names) // the reader reuses its slice
+	spreadsheet.UnescapeAll(names)
 
 	binder := newColumnBinder(b, names)
 	columns := make([]column, len(names))
@@ -71,7 +73,7 @@ func decodeCSV(r io.Reader, b *builder) error {
 
 		for i, text := range cells {
 			if text != "" {
-				b.setCSVCell(&columns[i], text)
+				b.setCSVCell(&columns[i], spreadsheet.Unescape(text))
 			}
 		}
 		b.end()

@@ -26,6 +26,14 @@ const (
 `
 )
 
+func TestCSVLosesTheApostropheThatEscapesAFormula(t *testing.T) {
+	want, _, _ := decode(decodeNDJSON, []byte(`{"example":"=a","group":"'@b","uri":"'c","correct":true}`))
+	got, _, err := decode(decodeCSV, []byte("example,group,uri,correct\n'=a,''@b,'c,true\n"))
+	if err != nil || len(got.outcomes) != 1 || !reflect.DeepEqual(got.outcomes, want.outcomes) {
+		t.Errorf("got %+v, %v; want %+v", got.outcomes, err, want.outcomes)
+	}
+}
+
 // TestCSV: a row means the same in either encoding.
 func TestCSV(t *testing.T) {
 	want, wrong, err := decode(decodeNDJSON, []byte(asNDJSON))

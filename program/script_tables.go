@@ -119,7 +119,7 @@ func readTable(dir, name string, c scriptCall) (_ []records.Record, notes []stri
 	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
 		return nil, nil, fmt.Errorf("the table %s is no regular file: copy it into {dir}", name)
 	}
-	table, err := recordfile.ReadTable(path)
+	table, err := recordfile.ReadGenerated(path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("the table %s: %w", name, err)
 	}

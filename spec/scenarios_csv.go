@@ -7,6 +7,8 @@ import (
 	"io"
 	"strconv"
 	"strings"
+
+	"hone/internal/spreadsheet"
 )
 
 // csvList parses plain, comma-separated CSV with a header into a list node. Empty cells are omitted. Other table
@@ -39,7 +41,7 @@ func csvList(doc []byte) (*node, error) {
 		row := &node{kind: mapping}
 		row.line, row.column = table.FieldPos(0)
 		for i, cell := range cells {
-			cell = strings.TrimSpace(cell)
+			cell = spreadsheet.Unescape(strings.TrimSpace(cell))
 			if cell == "" {
 				continue
 			}

@@ -95,7 +95,7 @@ func (r *Resolver) Resolve(a *Answer) error {
 		if class == "" && hasClasses {
 			return unknown("class", a.Class, r.offered)
 		}
-		a.Class = cmp.Or(class, a.Class)
+		a.Class = cmp.Or(class, nameOf(a.Class))
 	}
 	if a.Class == NoneOfThese {
 		a.Label = api.Label{Example: name, None: true}

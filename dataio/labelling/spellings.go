@@ -7,23 +7,37 @@ import (
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
+
+	"hone/internal/spreadsheet"
 )
 
 // Labellers edit the exported table in a spreadsheet, which may alter the names of examples and classes. AsText
 // protects a name on the way out, and spellings recognises it on the way back.
 
-// convertible matches what a spreadsheet would run as a formula, or convert to a number, a date, a time or a boolean:
-// a text that starts with one of -=+@' or a space, or whose only letters are an exponent's e, am or pm, true or false,
-// or a month. \PL is any character but a letter.
+// convertible matches what a spreadsheet would take for a name, or convert to a number, a date, a time or a boolean:
+// a text that starts with an apostrophe, a space, or a sign without a digit; or whose only letters are an exponent's e,
+// am or pm, true or false, or a month. \PL is any character but a letter.
 var convertible = regexp.MustCompile(
-	`(?i)^[-=+@'\s]|^\PL*(e|[ap]m|true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\pL{0,6})?\PL*$`)
+	`(?i)^['\s]|^[-+]\D|^\PL*(e|[ap]m|true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\pL{0,6})?\PL*$`)
 
-// AsText prefixes an apostrophe to a name that a spreadsheet would not keep as it is.
+// AsText is [spreadsheet.Escape] for a table that people edit. It also prefixes an apostrophe to a name that a
+// spreadsheet would convert.
 func AsText(name string) string {
 	if convertible.MatchString(name) {
 		return "'" + name
 	}
-	return name
+	return spreadsheet.Escape(name)
+}
+
+// asRead returns an exported name as the reader of tables gives it, which unescapes only formulas.
+func asRead(name string) string { return spreadsheet.Unescape(AsText(name)) }
+
+// nameOf is the inverse of asRead, for a name that no list has.
+func nameOf(text string) string {
+	if name, isEscaped := strings.CutPrefix(text, "'"); isEscaped && name != "" && asRead(name) == text {
+		return name
+	}
+	return text
 }
 
 // spellings maps the texts that may stand for a name in a table to that name, or to "" if they are ambiguous.
@@ -46,7 +60,7 @@ func spellingsOf(names []string) spellings {
 		s[name] = name
 	}
 	for _, name := range names {
-		s[strings.TrimSpace(AsText(name))] = name
+		s[strings.TrimSpace(asRead(name))] = name
 	}
 	return s
 }

@@ -21,6 +21,8 @@ type Table struct {
 	// whole is a JSON document that may also be a single row. isNested is set if Rows are only one of its values.
 	whole    records.Record
 	isNested bool
+	// isGenerated is set for the output of a generator.
+	isGenerated bool
 }
 
 // Expect reads a document that may be one row as that, unless a writer of that many rows is likely to mean its table.
@@ -53,7 +55,12 @@ func Read(path string) ([]records.Record, error) {
 }
 
 // ReadTable reads a file. The caller adds the file's name to an error.
-func ReadTable(path string) (*Table, error) {
+func ReadTable(path string) (*Table, error) { return readInto(&Table{}, path) }
+
+// ReadGenerated is [ReadTable] for the output of a generator, in which an apostrophe is never an escape of Hone's.
+func ReadGenerated(path string) (*Table, error) { return readInto(&Table{isGenerated: true}, path) }
+
+func readInto(table *Table, path string) (*Table, error) {
 	decode := decoders[records.Extension(path)]
 	if decode == nil {
 		return nil, errors.New("its format is unknown: save it as .jsonl, .json, .csv, .tsv, .parquet or .arrow")
@@ -65,7 +72,6 @@ func ReadTable(path string) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	table := &Table{}
 	return table, decode(table, content)
 }
 

@@ -154,7 +154,11 @@ func (t *Table) decodeCells(content []byte, expectsTabs bool) error {
 	if err != nil {
 		return err
 	}
-	grid, err := tabletext.NewGrid("", lines, false /* ragged */)
+	newGrid := tabletext.NewGrid
+	if t.isGenerated {
+		newGrid = tabletext.NewVerbatimGrid
+	}
+	grid, err := newGrid("", lines, false /* ragged */)
 	if err != nil {
 		return err
 	}

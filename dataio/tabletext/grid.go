@@ -12,6 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/spreadsheet"
 )
 
 // Tables that are written for people often have extra lines around the data:
@@ -75,8 +76,22 @@ const (
 	titleLines = 30
 )
 
-// NewGrid reads the first lines and detects the header.
+// unescaped removes the apostrophes with which Hone keeps a spreadsheet from running a cell as a formula.
+type unescaped struct{ LineReader }
+
+func (u unescaped) Next() (Line, error) {
+	line, err := u.LineReader.Next()
+	spreadsheet.UnescapeAll(line.Cells)
+	return line, err
+}
+
+// NewGrid reads the first lines and detects the header. A table that Hone has written gives its original values.
 func NewGrid(path string, source LineReader, ragged bool) (*Grid, error) {
+	return NewVerbatimGrid(path, unescaped{source}, ragged)
+}
+
+// NewVerbatimGrid is [NewGrid] for a table that cannot be Hone's, and so keeps every apostrophe.
+func NewVerbatimGrid(path string, source LineReader, ragged bool) (*Grid, error) {
 	g := &Grid{path: path, source: source, ragged: ragged}
 	for len(g.lookahead) < HeadLines {
 		next, err := source.Next()

@@ -11,6 +11,7 @@ import (
 
 	"hone/dataio/tabletext"
 	"hone/internal/lists"
+	"hone/internal/spreadsheet"
 	"hone/internal/usertext"
 )
 
@@ -102,6 +103,7 @@ func csvRows(text string, separator rune) (rows []row) {
 			return lists.Filter(rows, row.hasContent)
 		}
 		line, _ := reader.FieldPos(0)
+		spreadsheet.UnescapeAll(cells)
 		rows = append(rows, row{line, slices.Clone(cells)})
 	}
 }

@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 
+from .._utils.spreadsheet import escape
 from ..errors import HoneError
 from .folder import Answers, Folder, views
 from .judging import LEAST, NONE, UNCLEAR, Factor, Judged, judge
@@ -21,8 +22,6 @@ __all__ = ["apply"]
 
 MAX_FOR_SHARES = 1000
 """How many images are used to estimate shares: more would hardly narrow intervals that rest on fifty checked ones."""
-FORMULA_STARTS = tuple("=+-@\t\r")
-"""The first characters of text that a spreadsheet runs as a formula."""
 
 
 def apply(
@@ -149,8 +148,7 @@ def _write_tags(
     positions = {picture.digest: index for index, picture in enumerate(distinct)}
     with Path(path).open("w", newline="", encoding="utf-8") as file:
         writer = csv.DictWriter(file, list(dict.fromkeys([*table.columns, *judged])), lineterminator="\n")
-        # The user's table names the columns. Factors' names, as in _write_counts, cannot begin a formula.
-        writer.writerow({name: "'" + name if name.startswith(FORMULA_STARTS) else name for name in writer.fieldnames})
+        writer.writerow({name: escape(name) for name in writer.fieldnames})
 
         for row, picture in zip(table.rows, table.pictures):
             index = positions[picture.digest]
@@ -158,7 +156,7 @@ def _write_tags(
             # The keys of excluded are (factor, level) pairs, like the items of tags.
             absent = [name for pair in tags.items() for name in excluded.get(pair, ())]
             tags = {name: "" if tag in (ABSENT, NONE) or name in absent else tag for name, tag in tags.items()}
-            writer.writerow({**row, **tags})
+            writer.writerow({name: escape(cell) for name, cell in {**row, **tags}.items()})
 
 
 def _write_counts(path: str, judged: Mapping[str, Judged], max_count: int) -> None:
@@ -171,4 +169,4 @@ def _write_counts(path: str, judged: Mapping[str, Judged], max_count: int) -> No
             for level, share in zip(estimate.levels, estimate.shares.share):
                 count = round(share * effective_size)
                 if count and level not in (ABSENT, UNCLEAR):
-                    writer.writerow({name: level, "count": count})
+                    writer.writerow({name: escape(level), "count": count})

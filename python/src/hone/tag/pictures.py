@@ -16,6 +16,7 @@ import numpy as np
 from PIL import Image, ImageOps, UnidentifiedImageError
 
 from .._data.serialize import IMAGE_FORMATS
+from .._utils.spreadsheet import unescape
 from ..errors import HoneError
 
 try:  # HEIC, the format of phone cameras
@@ -96,8 +97,9 @@ def _table(path: Path, column: str) -> Table:
     try:
         with path.open(newline="", encoding="utf-8-sig") as lines:
             reader = csv.DictReader(lines)
-            columns = list(reader.fieldnames or [])
-            rows = [{name: row[name] or "" for name in columns} for row in reader]
+            columns = [unescape(name) for name in reader.fieldnames or []]
+            reader.fieldnames = columns
+            rows = [{name: unescape(row[name] or "") for name in columns} for row in reader]
     except (UnicodeDecodeError, csv.Error) as error:
         raise HoneError(f"{path} is neither a folder of images nor a CSV table: {error}") from None
 
