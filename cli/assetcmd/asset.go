@@ -40,7 +40,7 @@ func listCommand() *cli.Command {
 		Description: "Example:\n   hone asset list --where \"kind = 'model' AND attributes['material'] = 'glass'\"",
 		Flags: []cli.Flag{
 			flags.OptionalString("where", whereUsage, "all"),
-			&cli.UintFlag{Name: "limit", Value: 100, Usage: "list at most `N` assets; 0 lists all"},
+			&cli.UintFlag{Name: "limit", Value: 100, Usage: "list at most `N` assets; 0 lists all, as JSON and YAML do by default"},
 		},
 		Action: cmdutil.NoArgs(func(ctx context.Context, cmd *cli.Command) error {
 			client := cmdutil.NewClient(cmd)
@@ -57,6 +57,9 @@ func listCommand() *cli.Command {
 			// Ask for one asset more than the limit, to learn whether there are more. A limit of 0 stays 0, which means
 			// all. The cap keeps the limit within an int.
 			limit := int(min(cmd.Uint("limit"), 1<<30))
+			if cmdutil.IsForProgram(cmd) && !cmd.IsSet("limit") {
+				limit = 0
+			}
 			assets := []api.CatalogueAsset{}
 			for a, err := range client.Assets(ctx, where, limit+min(limit, 1), status.Sequence) {
 				if err != nil {

@@ -34,6 +34,12 @@ func OutputFlag() cli.Flag {
 	}
 }
 
+// IsForProgram reports whether --output names a format that programs read. Such output has all rows, unless the user
+// has set a limit.
+func IsForProgram(cmd *cli.Command) bool {
+	return cmd.String("output") == OutputJSON || cmd.String("output") == OutputYAML
+}
+
 // Show prints value as JSON or YAML if --output requests that, and calls plain otherwise.
 func Show(cmd *cli.Command, value any, plain func(w io.Writer)) error {
 	switch cmd.String("output") {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
@@ -50,7 +51,7 @@ Examples:
 			flags.String("queue", "list only the `QUEUE` slice, tilt, uncalibrated, suspected_label or rejected"),
 			flags.StringWithDefault("status", api.ReviewPending,
 				"list the samples whose `STATUS` is pending or reviewed, or all"),
-			flags.Int("limit", 50, "list the first `N` samples"),
+			flags.Int("limit", 50, "list the first `N` samples; by default, JSON and YAML list all, except with --sheet or --save"),
 			flags.String("sheet", "write a contact sheet of the listed samples to `FILE`, which ends in .html or .png"),
 			flags.String("save", "write the files of the listed samples to `DIR`, as SAMPLE.MEMBER"),
 			flags.String("verdict", "record the `VERDICT` accept, reject or wrong_label"),
@@ -193,6 +194,9 @@ func readQueue(
 ) (q api.ReviewQueue, err error) {
 	filter := api.ReviewFilter{Status: cmd.String("status"), Queue: cmd.String("queue")}
 	limit := cmd.Int("limit")
+	if cmdutil.IsForProgram(cmd) && !slices.ContainsFunc([]string{"limit", "sheet", "save"}, cmd.IsSet) {
+		limit = math.MaxInt
+	}
 	switch {
 	case limit < 1:
 		return q, usage.Errorf("--limit must be at least 1")

@@ -1,19 +1,14 @@
 package sqlcmd
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/server/sqlconsole"
 )
@@ -31,8 +26,8 @@ func Command() *cli.Command {
 Queries are read-only. judged has the outcomes that reports and forecasts use for each campaign:
 failed marks the failures, and age 0 is the newest model.
 
---output csv, ndjson, parquet and arrow (an IPC stream) print all rows; the other formats print at
-most 10,000. On a terminal, hone sql without a query starts an interactive shell.
+A table has at most 10,000 rows. --output json, yaml, csv, ndjson, parquet and arrow (an IPC stream)
+print all rows. On a terminal, hone sql without a query starts an interactive shell.
 
 Example:
    hone sql "select light, count(*) n, avg(correct::int) accuracy from shapes.outcomes group by light order by accuracy"
@@ -68,23 +63,15 @@ Example:
 				return err
 			}
 
+			if cmdutil.IsForProgram(cmd) {
+				return showObjects(ctx, cmd, query, &result)
+			}
+
 			if result.Truncated {
 				cmdutil.Notef(cmd,
 					"hone: there are more rows than these %d: aggregate, or get all by --output csv, ndjson, parquet or arrow",
 					len(result.Rows))
 			}
-
-			switch cmd.String("output") {
-			case cmdutil.OutputJSON:
-				return writeObjects(cmd.Writer, &result)
-			case cmdutil.OutputYAML:
-				var objects bytes.Buffer
-				if err := writeObjects(&objects, &result); err != nil {
-					return err
-				}
-				return humanize.WriteYAML(cmd.Writer, json.RawMessage(objects.Bytes()))
-			}
-
 			writeResult(cmd.Writer, &result)
 			cmdutil.Notef(cmd, "%s, as of the server's change number %d",
 				cmdutil.CountNoun(len(result.Rows), "row"), result.Sequence)
@@ -99,41 +86,4 @@ func writeResult(w io.Writer, t *api.Table) {
 		copy(cells, lists.Map(values, sqlconsole.Format))
 		return cells
 	})
-}
-
-// writeObjects writes a JSON array of objects, keeping the column order. Duplicate column names get a numeric
-// suffix.
-func writeObjects(w io.Writer, t *api.Table) error {
-	// The objects are written by hand, because encoding/json would sort the keys of a map.
-	keys := make([]string, len(t.Columns))
-	taken := map[string]bool{}
-	for i, column := range t.Columns {
-		name := column
-		for n := 2; taken[name]; n++ {
-			name = fmt.Sprintf("%s_%d", column, n)
-		}
-		taken[name] = true
-		key, _ := json.Marshal(name) // a string always encodes
-		keys[i] = string(key)
-	}
-
-	var objects []string
-	for _, row := range t.Rows {
-		members := make([]string, len(keys))
-		for i, key := range keys {
-			var cell any
-			if i < len(row) {
-				cell = row[i]
-			}
-			value, err := json.Marshal(cell)
-			if err != nil {
-				return err
-			}
-			members[i] = key + ":" + string(value)
-		}
-		objects = append(objects, "\n  {"+strings.Join(members, ",")+"}")
-	}
-
-	_, err := fmt.Fprintf(w, "[%s]\n", humanize.Optional("%s\n", strings.Join(objects, ",")))
-	return err
 }

@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -71,3 +72,41 @@ def test_slices_of_a_model_version(server: Server, binary: str, monkeypatch: pyt
     assert [found["name"] for found in regressions] == ["light=low"]
     with pytest.raises(hone.HoneError, match="sliced@3 is no file, and the server has no outcomes"):
         hone.slices("sliced@3")
+
+
+def test_json_and_yaml_have_all_rows_or_fail(server: Server, binary: str) -> None:
+    query = "SELECT i, -i AS i FROM range(12000) r(i)"
+    assert json.loads(server.hone("sql", "--output", "json", query))[11_999:] == [{"i": 11_999, "i_2": -11_999}]
+    assert server.hone("sql", "--output", "yaml", query).count("i_2:") == 12_000
+    with pytest.raises(hone.HoneError, match="more than 10000 rows"):
+        server.client.get("/v1/sql", {"q": query, "format": "json"})
+
+    for name in ("json", "yaml"):
+        command = [binary, "sql", "--server", server.url, "--output", name, FAILS_LATE]
+        done = subprocess.run(command, capture_output=True, check=False)
+        assert (done.returncode != 0, done.stdout) == (True, b"")
+        assert b"bad row 400000" in done.stderr
+
+
+def test_json_lists_all_assets_unless_a_limit_is_set(new_server: Callable[[], Server], tmp_path: Path) -> None:
+    server = new_server()
+    for number in range(101):
+        (tmp_path / f"{number}.txt").write_text(f"the text {number}")
+    server.hone("asset", "import", str(tmp_path), "--license", "CC0-1.0")
+    assert len(json.loads(server.hone("asset", "list", "--output", "json"))) == 101
+    assert len(json.loads(server.hone("asset", "list", "--output", "json", "--limit", "100"))) == 100
+
+
+def test_an_export_of_outcomes_can_be_pushed_again(new_server: Callable[[], Server], tmp_path: Path) -> None:
+    server = new_server()
+    levels = ["-10dB", "+10dB", "=x", "'=x", "'tis"]
+    (tmp_path / "space.json").write_text(json.dumps({"name": "s", "factors": [{"name": "snr", "levels": levels}]}))
+    server.hone("space", "put", str(tmp_path / "space.json"))
+    with hone.Run(space="s", model="m@1", client=server.client) as run:
+        run.log([{"example": "@" + level, "scenario": {"snr": level}, "correct": True} for level in levels])
+
+    query = "SELECT example, snr, correct FROM s.outcomes WHERE model = 'm@{}' ORDER BY example"
+    file = tmp_path / "outcomes.csv"
+    server.client.sql(query.format(1)).save(file)
+    server.hone("outcomes", "push", str(file), "--space", "s", "--model", "m@2")
+    assert server.client.sql(query.format(2)) == server.client.sql(query.format(1)) != []

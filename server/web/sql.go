@@ -102,6 +102,9 @@ func loadSQL(r *request) (page, error) {
 	v.Result = firstRows(table)
 	v.CSV = route + "&format=csv"
 	p.JSON = route + "&format=json"
+	if table.Truncated {
+		p.JSON = route + "&format=ndjson"
+	}
 
 	// A command has one line, on which a comment would hide the rest of the query, and a leading one would be a flag.
 	if v.Query == humanize.Printable(v.Query) && v.Query[0] != '-' {

@@ -44,7 +44,7 @@ var formatByName = map[string]string{
 type sqlRowsRequest struct {
 	Query   string `query:"q" minLength:"1" required:"true" example:"select * from shapes.outcomes"`
 	AtLeast uint64 `query:"at_least" hidden:"true"`
-	Format  string `query:"format" enum:"csv,ndjson,arrow,parquet,json" doc:"The result format, for clients that cannot set the Accept header. Defaults to Accept, and then to CSV. JSON has the same shape as the POST response"`
+	Format  string `query:"format" enum:"csv,ndjson,arrow,parquet,json" doc:"The result format, for clients that cannot set the Accept header. Defaults to Accept, and then to CSV. JSON has the same shape as the POST response, and fails for a result above the row limit"`
 }
 
 func (c *routes) registerSQL(to huma.API) {
@@ -109,10 +109,15 @@ func preferredFormat(accept string) (best string) {
 	return best
 }
 
-// writeTable responds with a query's result in JSON, as POST does.
+// writeTable responds with a query's result in JSON, as POST does. The route promises all rows, so it fails where POST
+// would truncate the result.
 func (c *routes) writeTable(ctx huma.Context, q *api.Query) {
 	_, w := humago.Unwrap(ctx)
 	result, err := c.query(ctx.Context(), &query{Body: *q})
+	if err == nil && result.Truncated {
+		err = invalid.Errorf("format", "the result has more than %d rows, which is too many for json", len(result.Rows)).
+			WithRemedy("pass format=ndjson, csv, parquet or arrow")
+	}
 	if err != nil {
 		if p, ok := errors.AsType[*api.Problem](c.Problem(ctx.Context(), err)); ok {
 			route.WriteProblem(w, p)
