@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"image"
 	"iter"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -40,7 +41,7 @@ type mediaGate struct {
 func (mediaGate) Name() string { return mediafile.Gate }
 
 // Version is raised when the gate would give another verdict, preview or digest for the same sample.
-func (mediaGate) Version() string { return "2" }
+func (mediaGate) Version() string { return "3" }
 
 func (mediaGate) Parameters() []loop.GateParameter {
 	return []loop.GateParameter{{
@@ -119,16 +120,21 @@ func (g mediaGate) read(ctx context.Context, s *Sample, withPreview bool) error 
 	readings := map[string]*mediareader.Reading{}
 	shown := s.shownFile()
 	for _, m := range s.Members {
-		if matchesAny(g.Ignore, m.Ext) || (mediafile.KindOf(m) == "" && !isVariant(m)) {
+		if matchesAny(g.Ignore, m.Ext) {
+			continue
+		}
+		isVariant, isLarge := needsPillow(m)
+		if mediafile.KindOf(m) == "" && !isVariant && !isLarge {
 			continue
 		}
 
-		r, err := mediareader.Check(ctx, m, withPreview && m.Ext == shown.Ext)
+		// A preview would let an image pass the gates that reject its size.
+		r, err := mediareader.Check(ctx, m, withPreview && m.Ext == shown.Ext && !isLarge)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, mediareader.ErrUnsupported):
-			continue // like a file of an unknown format
+			r = unreadable(m, strings.TrimPrefix(err.Error(), m.Ext+" "+mediareader.ErrUnsupported.Error()+": "))
 		case err != nil:
 			return fmt.Errorf("%s %w. To skip the file, %s", misconfigured, err, listUnder("ignore", m.Ext))
 		}
@@ -138,18 +144,30 @@ func (g mediaGate) read(ctx context.Context, s *Sample, withPreview bool) error 
 	return nil
 }
 
-// isVariant reports whether a file is an image that only Python can decode, such as a TIFF with fractions.
-func isVariant(m loop.Member) bool {
+// unreadable is the reading of a file of a known format that the gate cannot decode. To accept the file would count it as
+// checked. The leader pauses a campaign whose first samples all have such a file.
+func unreadable(m loop.Member, cause string) *mediareader.Reading {
+	return &mediareader.Reading{Problem: fmt.Sprintf("is unchecked, since %sit (%s); to accept it so, %s",
+		mediafile.CannotRead, cause, listUnder("ignore", m.Ext))}
+}
+
+// needsPillow reports why only Python can decode an image: it is a variant, such as a TIFF with fractions, or it is whole
+// but has more pixels than this process decodes.
+func needsPillow(m loop.Member) (isVariant, isLarge bool) {
 	if !isImage(m) {
-		return false
+		return false, false
 	}
-	file, err := imagefile.Open(m.Bytes, loop.MaxPixels)
-	if err == nil && file.Format == "tiff" { // its header does not show every variant
+	file, err := imagefile.Open(m.Bytes, math.MaxInt64)
+	switch {
+	case err != nil:
+	case int64(file.Width)*int64(file.Height) > loop.MaxPixels:
+		return false, imagefile.Verify(m.Bytes) == nil
+	case file.Format == "tiff": // its header does not show every variant
 		_, err = imagefile.Decode(m.Bytes, loop.MaxPixels)
-	} else if err == nil {
+	default:
 		err = file.Problem
 	}
-	return errors.Is(err, imagefile.ErrVariant)
+	return errors.Is(err, imagefile.ErrVariant), false
 }
 
 // defectOf returns the reason to reject a sample for one of its files, or "".
@@ -197,8 +215,8 @@ func listUnder(parameter, name string) string {
 // readImage returns the defects of an image that needs no Python.
 func readImage(s *Sample, m loop.Member) *mediareader.Reading {
 	img, err := s.Picture(m.Ext)
-	if err != nil && cmp.Or(imagefile.Damage(m.Bytes), imagefile.Verify(m.Bytes)) == nil { // it is whole, but too large or of an unknown variant
-		return &mediareader.Reading{}
+	if err != nil && cmp.Or(imagefile.Damage(m.Bytes), imagefile.Verify(m.Bytes)) == nil {
+		return unreadable(m, "it is of another format than its name says, or of an unknown variant")
 	} else if err != nil {
 		return &mediareader.Reading{Problem: strings.TrimPrefix(err.Error(), m.Ext+" ")}
 	}

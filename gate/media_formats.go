@@ -32,6 +32,9 @@ func readNatively(m loop.Member) *mediareader.Reading {
 	case ".jsonl":
 		return readJSON(m.Bytes, true /* mayBeEmpty */)
 	case ".wav":
+		if len(m.Bytes) >= len("RIFF") && !wavSignature.Match(m.Bytes) {
+			return unreadable(m, "it begins with neither RIFF nor RF64")
+		}
 		return readWAV(m.Bytes)
 	case ".xml":
 		err = mediafile.CheckXML(m.Bytes)
@@ -137,6 +140,8 @@ func isJSONSeries(content []byte) bool {
 	return errors.Is(err, io.EOF)
 }
 
+var wavSignature = regexp.MustCompile(`^(RIFF|RF64|BW64)`)
+
 // readWAV checks a sound. After a header of 12 bytes, the file has chunks, each of which begins with its name and its
 // length.
 func readWAV(content []byte) *mediareader.Reading {
@@ -150,9 +155,6 @@ func readWAV(content []byte) *mediareader.Reading {
 	if len(content) < fileHeaderBytes {
 		return damaged
 	}
-	if !bytes.HasPrefix(content, []byte("RIFF")) { // a variant, such as RF64
-		return &mediareader.Reading{}
-	}
 
 	var format []byte
 	for rest := content[fileHeaderBytes:]; len(rest) >= chunkHeaderBytes; {
@@ -165,6 +167,8 @@ func readWAV(content []byte) *mediareader.Reading {
 
 		switch {
 		case length > len(rest):
+			return damaged
+		case name == "ds64" && length >= 8 && binary.LittleEndian.Uint64(rest) > uint64(len(content)): // RF64's length
 			return damaged
 		case name == "fmt ":
 			format = rest[:length]

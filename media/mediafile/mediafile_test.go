@@ -17,6 +17,7 @@ func TestUncheckedNamesEachKindOfFileOnce(t *testing.T) {
 		{"depth_00001.tiff depth_00002.tiff image.png", "", "No gate checks depth_*.tiff. "},
 		{"image.nii.gz", "organs", "No built-in gate checks image.nii.gz. "},
 		{"image.png points.ply", "media", "No gate reads points.ply. "},
+		{"image.png side.avif", "media", "No gate reads side.avif. "},
 		{"image.png points.ply", "points", ""},
 	} {
 		got := Unchecked(Named(strings.Fields(c.files)), strings.Fields(c.gates))

@@ -19,6 +19,9 @@ var (
 	imageGates = strings.Fields("format blank labels artifacts alignment privacy likeness")
 	// textExtensions are those of labels and text, which have gates of their own.
 	textExtensions = strings.Fields("json jsonl txt csv tsv xml yaml yml toml md html cls log py sql")
+	// decodedExtensions are those of further files that the gate media reads. Of HEIF, AVIF and JPEG 2000, it checks
+	// only the length.
+	decodedExtensions = strings.Fields("wav pbm pgm ppm pnm")
 	// frameNumber matches what tells the files of a series apart.
 	frameNumber = regexp.MustCompile(`\d{3,}`)
 )
@@ -41,7 +44,7 @@ func Unchecked(members []loop.Member, gates []string) string {
 		name := frameNumber.ReplaceAllString(m.Ext, "*")
 		switch {
 		case m.Ext == image.Ext || annotation.KindOf(m.Ext) == annotation.Mask || IsText(m):
-		case KindOf(m) != "" || imagefile.CanVerify(m.Ext) || hasExtension(m.Ext, []string{"wav"}):
+		case KindOf(m) != "" || imagefile.HasExtension(m.Ext) || hasExtension(m.Ext, decodedExtensions):
 			readable = lists.AppendUnique(readable, name)
 		default:
 			others = lists.AppendUnique(others, name)

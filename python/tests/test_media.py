@@ -112,6 +112,15 @@ def test_the_gate_rejects_broken_files_and_keeps_a_still_clip(scans):
     assert "No gate" not in said
 
 
+def test_a_file_that_cannot_be_decoded_is_not_accepted(scans):
+    pickled = {"depth.npy": "array(np.array([{}], object))"}
+    large = {"image.png": "png(np.zeros((6000, 6000), 'uint8'))"}
+    scans.make("undecoded", 3, "media", pickled, large, {"image.png": "png(scene(seed))"})
+    unread, blank = scans.reasons("undecoded")
+    assert unread.startswith("depth.npy is unchecked, since the gate cannot read it (it has pickled objects")
+    assert blank.startswith("image.png is blank")
+
+
 def test_equal_pixels_under_other_uids_are_duplicates(scans, tmp_path):
     scans.make("copies", 5, "duplicates,media", *3 * [{"image.dcm": "dicom(0)"}], {"image.dcm": "dicom(seed)"})
     assert len(scans.reasons("copies")) == 2

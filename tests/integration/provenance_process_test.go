@@ -25,7 +25,7 @@ func TestReplacementsAndProvenance(t *testing.T) {
 	s := newSignals(t, "", "samples: 40, rounds: 1, gates: [format], evaluation: {target: 10}")
 	s.published(1)
 	version := s.query("SELECT DISTINCT generator FROM shapes.samples")
-	s.holds("bool_and(gates = 'format@2,media@2') FROM shapes.samples")
+	s.holds("bool_and(gates = 'format@2,media@3') FROM shapes.samples")
 	s.expect("dataset show c@1", 0, version, "format@2")
 
 	bad := s.query("SELECT digest FROM shapes.samples WHERE split = 'train' ORDER BY 1 LIMIT 1")
@@ -55,7 +55,7 @@ func TestProvenanceOutlastsRevocation(t *testing.T) {
 	long.Medium(t)
 	s := newSignals(t, "", "samples: 6, rounds: 1, gates: [format]")
 	s.published(1)
-	want := api.MadeBy{Generator: s.query("SELECT DISTINCT generator FROM shapes.samples"), Gates: "format@2,media@2"}
+	want := api.MadeBy{Generator: s.query("SELECT DISTINCT generator FROM shapes.samples"), Gates: "format@2,media@3"}
 	_, err := s.client.Operate(s.ctx, api.Operate{Publish: &api.Publish{Name: "mix", Sources: []string{"c@1"}}})
 	noError(t, err)
 	digests := strings.Fields(s.query(`SELECT digest FROM shapes.samples WHERE split = 'train' ORDER BY "index"`))

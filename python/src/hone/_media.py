@@ -17,6 +17,7 @@ import itertools
 import json
 import math
 import os
+import re
 import struct
 import sys
 import warnings
@@ -63,6 +64,14 @@ MP4_BOXES = (b"ftyp", b"moov", b"mdat", b"moof", b"mfra", b"sidx", b"styp", b"fr
 CIFTI_INTENTS = range(3000, 3100)
 PLAYABLE = {("mov", "h264"), ("matroska", "vp8"), ("matroska", "vp9")}
 PACKAGES = {"PIL": "pillow"}
+
+# OpenEXR's signature, its numbers for types of values and for compressions, and its flags.
+EXR_MAGIC = b"\x76\x2f\x31\x01"
+EXR_UINT, EXR_HALF, EXR_FLOAT = range(3)
+EXR_ZIPS, EXR_ZIP, EXR_PXR24, EXR_DWAA, EXR_DWAB = 2, 3, 5, 8, 9
+EXR_TILED, EXR_MULTIPART = 0x200, 0x1000
+# The layers that have colour or depth. A renderer's other passes, such as emission, are often blank.
+EXR_PICTURE = re.compile(r"^$|combined|beauty|rgb|image|depth|(^|\.)z$", re.IGNORECASE)
 
 
 class BrokenError(Exception):
@@ -124,6 +133,7 @@ class Stored:
     shape: tuple[int, ...]
     dtype: np.dtype[Any]
     read: Callable[[Box], Array]
+    may_be_blank: bool = False
 
     @classmethod
     def loaded(cls, array: Array) -> Stored:
@@ -434,7 +444,7 @@ class Reader:
     def read_array(self) -> None:
         for name, stored in arrays_of(self.content, self.request.memory):
             array = stored.cached(self.request.block)
-            slices = as_slices(array, self.request.block)
+            slices = None if stored.may_be_blank else as_slices(array, self.request.block)
             if slices is None:
                 self._check_values(name, array)
                 continue
@@ -632,11 +642,12 @@ def arrays_of(content: bytes, memory: int) -> Iterator[tuple[str, Stored]]:
                     yield name.removesuffix(".npy"), npy_array(member)
     elif content.startswith(b"\x89HDF"):
         yield from hdf5_arrays(file, memory)
-    elif content.startswith(b"\x76\x2f\x31\x01"):
-        yield "", Stored.loaded(exr_array(file))
-    elif content.startswith((b"II", b"MM", b"BM", b"RIFF", b"\xff\xd8")):
+    elif content.startswith(EXR_MAGIC):
+        yield from exr_arrays(content)
+    elif content.startswith((b"II", b"MM", b"BM", b"RIFF", b"\xff\xd8", b"\x89PNG")):
         from PIL import Image
 
+        Image.MAX_IMAGE_PIXELS = None  # the process has a limit on its memory
         image = Image.open(file)
 
         def page(number: int) -> Array:
@@ -687,16 +698,132 @@ def read_within(elements: Stored, rank: int, box: Box) -> Array:
     return elements.read(box[:rank])[(slice(None),) * rank + box[rank:]]
 
 
-def exr_array(file: io.BytesIO) -> Array:
-    import av
+def exr_arrays(content: bytes) -> Iterator[tuple[str, Stored]]:
+    """Yields each layer of each part of an OpenEXR file."""
+    parts = exr_parts(content)
+    layers = [(part, name, channels) for part in parts for name, channels in part.layers().items()]
+    names = [name for _, name, _ in layers]
+    without_alpha = [name for name in names if name.rpartition(".")[2] != "A"]
+    pictures = list(filter(EXR_PICTURE.search, without_alpha)) or without_alpha or names
 
-    with av.open(file, "r", container_options=CONTAINERS) as container:
-        frame = next(container.decode(video=0))
-        dtype = np.float16 if "f16" in frame.format.name else np.float32
+    for part, name, channels in layers:
+        stored = Stored.loaded(part.decode(channels))
+        stored.may_be_blank = name not in pictures
+        yield (name if len(without_alpha) > 1 else ""), stored
+    for part in parts:
+        part.verify_checksums()
+
+
+def exr_parts(content: bytes) -> list[ExrPart]:
+    """Splits a file into its parts. FFmpeg would leave out a missing chunk without an error."""
+    file = io.BytesIO(content)
+    is_multipart = int.from_bytes(file.read(8)[4:], "little") & EXR_MULTIPART
+    parts = [ExrPart(file)]
+    while is_multipart and content[file.tell()]:
+        parts.append(ExrPart(file))
+
+    # The table of the chunks' offsets ends at the first chunk.
+    table = file.tell() + bool(is_multipart)
+    first = len(content)
+    while table < first:
+        (start,) = struct.unpack_from("<Q", content, table)
+        table += 8
+        first = min(first, start)
+        part = parts[0]
+        if is_multipart:
+            part = parts[int.from_bytes(content[start : start + 4], "little")]
+            start += 4
+        data = start + (20 if part.is_tiled else 8)  # after the chunk's position and size
+        size = int.from_bytes(content[data - 4 : data], "little")
+        if first < table or size == 0 or data + size > len(content):
+            raise BrokenError("is cut short")
+        part.chunks.append(memoryview(content)[start : data + size])
+
+    if not all(part.chunks and part.channels for part in parts):
+        raise BrokenError("has no pixels")
+    return parts
+
+
+class ExrPart:
+    """One image of an OpenEXR file. The document "OpenEXR File Layout" specifies the format."""
+
+    def __init__(self, file: IO[bytes]) -> None:
+        """Reads a header. An empty name ends its attributes, and its channels."""
+
+        def text(source: IO[bytes]) -> bytes:
+            return bytes(iter(lambda: source.read(1)[0], 0))
+
+        self.attributes: dict[bytes, tuple[bytes, bytes]] = {}  # each has a type and a value
+        while name := text(file):
+            self.attributes[name] = (text(file), file.read(int.from_bytes(file.read(4), "little")))
+        if self.attributes.get(b"type", (b"", b""))[1].startswith(b"deep"):
+            raise UnsupportedError("it has deep data")
+
+        self.channels: dict[str, bytes] = {}  # the first byte of each description is the type of its values
+        listed = io.BytesIO(self.attributes[b"channels"][1])
+        while name := text(listed):
+            self.channels[name.decode(errors="replace")] = listed.read(16)
+        self.compression = self.attributes[b"compression"][1][0]
+        self.is_tiled = b"tiles" in self.attributes
+        self.chunks: list[memoryview] = []
+
+    def layers(self) -> dict[str, list[str]]:
+        """Groups the channels: three of one type make a colour or a vector, and any other stands alone."""
+        triples: dict[str, list[str]] = {}
+        for prefix, ends in itertools.product(dict.fromkeys(name[:-1] for name in self.channels), ("RGB", "XYZ")):
+            names = [prefix + end for end in ends]
+            if all(name in self.channels for name in names) and len({self.channels[name][0] for name in names}) == 1:
+                triples.setdefault(prefix.removesuffix("."), names)
+        grouped = set(itertools.chain(*triples.values()))
+        return triples | {name: [name] for name in self.channels if name not in grouped}
+
+    def decode(self, channels: list[str]) -> Array:
+        """Returns one channel or three. FFmpeg reads only Y or RGB, so it gets a file that gives them those names."""
+        import av
+
+        kind = self.channels[channels[0]][0]
+        # Of DWA, FFmpeg decodes only plain colour, and it returns wrong values for other channels.
+        has_only_colour = set(self.channels) == set("RGB") or (set(self.channels) == set("RGBA") and kind == EXR_HALF)
+        is_wrong = self.compression in (EXR_DWAA, EXR_DWAB) and not has_only_colour
+        if is_wrong or self.compression > EXR_DWAB or (self.compression == EXR_PXR24 and kind == EXR_UINT):
+            raise UnsupportedError("FFmpeg lacks its compression for these channels, so write it with ZIP or PIZ")
+
+        letters = dict(zip(channels, "RGB" if len(channels) == 3 else "Y"))
+        listed = b""
+        for name, description in self.channels.items():
+            # FFmpeg would drop the lower 16 bits of a whole number, but it copies the bits of a float.
+            declared = EXR_FLOAT if name in letters and kind == EXR_UINT else description[0]
+            listed += letters.get(name, "_").encode() + bytes([0, declared]) + description[1:]
+
+        decoder: Any = av.CodecContext.create("exr", "r")
+        decoder.thread_count = 1
+        (frame,) = decoder.decode(av.Packet(self._as_file(listed + b"\0")))
+        dtype = np.float16 if "f16" in frame.format.name else np.uint32 if kind == EXR_UINT else np.float32
         planes = [np.frombuffer(bytes(plane), dtype).reshape(plane.height, -1) for plane in frame.planes]
-    if len(planes) >= 3:  # they are green, blue and red
-        planes = [planes[2], planes[0], planes[1]]
-    return np.stack(planes, axis=-1)[:, : frame.width]
+        if len(planes) == 3:  # they are green, blue and red
+            planes = [planes[2], planes[0], planes[1]]
+        return np.stack(planes, axis=-1)[:, : frame.width]
+
+    def _as_file(self, channels: bytes) -> bytes:
+        """Returns a file that has only this part, with another list of channels."""
+        header = EXR_MAGIC + struct.pack("<I", 2 | (EXR_TILED if self.is_tiled else 0))
+        for name, (kind, value) in (self.attributes | {b"channels": (b"chlist", channels)}).items():
+            header += b"%s\0%s\0%s%s" % (name, kind, struct.pack("<I", len(value)), value)
+        header += b"\0"
+        offsets = itertools.accumulate(map(len, self.chunks[:-1]), initial=len(header) + 8 * len(self.chunks))
+        return b"".join([header, struct.pack(f"<{len(self.chunks)}Q", *offsets), *self.chunks])
+
+    def verify_checksums(self) -> None:
+        """Raises zlib.error for a damaged chunk of rows with the compression ZIP. FFmpeg leaves it out silently."""
+        if self.is_tiled or self.compression not in (EXR_ZIPS, EXR_ZIP):
+            return
+        left, _, right, bottom = struct.unpack("<4i", self.attributes[b"dataWindow"][1])
+        row_size = (right - left + 1) * sum(2 if channel[0] == EXR_HALF else 4 for channel in self.channels.values())
+        for chunk in self.chunks:
+            top, size = struct.unpack_from("<iI", chunk)
+            rows = min(16 if self.compression == EXR_ZIP else 1, bottom - top + 1)
+            if size < rows * row_size:  # a chunk that would not shrink is not compressed
+                zlib.decompress(chunk[8:])
 
 
 def has_numbers(array: Stored) -> bool:
