@@ -52,6 +52,8 @@ type outputLog struct {
 	// window is the start of the current rate-limit window; logged and dropped count its lines.
 	window          time.Time
 	logged, dropped int
+	// notable chooses the lines that are logged as warnings, which a log has by default.
+	notable notableLines
 	// firstPrint is the first non-protocol line on standard output.
 	firstPrint string
 	// lastWarning is when the program's waiting was last logged.
@@ -61,12 +63,34 @@ type outputLog struct {
 // consume reads r until EOF. It consumes everything, so that a verbose program never blocks on a full pipe.
 func (w *outputLog) consume(r io.Reader) {
 	in := bufio.NewReader(r)
+	var line []byte
+	hasReturned := false
 	for {
-		line, err := readLine(in, maxLogLine)
-		if err != nil && !errors.Is(err, errLongLine) { // the remainder of a long line arrives as further lines
+		c, err := in.ReadByte()
+		if err != nil {
 			break
 		}
-		w.logLine(line)
+
+		switch {
+		case c == '\r':
+		case c == '\n':
+			w.logLine(line, true /* isStderr */)
+			line = line[:0]
+		case hasReturned: // a progress bar overwrites its line, so a warning may follow any amount of it
+			if warningWord.Match(line) {
+				w.logLine(line, true /* isStderr */)
+			}
+			line = append(line[:0], c)
+		case len(line) == maxLogLine: // the remainder of a long line arrives as further lines
+			w.logLine(line, true /* isStderr */)
+			line = append(line[:0], c)
+		default:
+			line = append(line, c)
+		}
+		hasReturned = c == '\r'
+	}
+	if len(line) > 0 {
+		w.logLine(line, true /* isStderr */)
 	}
 
 	w.mu.Lock()
@@ -75,13 +99,22 @@ func (w *outputLog) consume(r io.Reader) {
 }
 
 // logLine adds a line to the tail and logs it, subject to the rate limit. It returns the line as valid, bounded text.
-func (w *outputLog) logLine(line []byte) (text string) {
+func (w *outputLog) logLine(line []byte, isStderr bool) (text string) {
 	text = strings.TrimRight(strings.ToValidUTF8(string(line[:min(len(line), maxLogLine)]), "\uFFFD"), "\r")
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	w.addToTail(text)
-	if now := time.Now(); now.Sub(w.window) >= rateWindow {
+	now := time.Now()
+	if message, isLast := w.notable.choose(text, isStderr, now); message != "" {
+		w.log.Warn("the program says", "text", message)
+		if isLast {
+			w.log.Warn("the program prints much: for an hour, further lines of this kind need --verbose")
+		}
+		return text
+	}
+
+	if now.Sub(w.window) >= rateWindow {
 		w.logDropped()
 		w.window = now
 		w.logged = 0
@@ -106,7 +139,7 @@ func (w *outputLog) logDropped() {
 
 // logStdout is like logLine, for non-protocol lines on standard output.
 func (w *outputLog) logStdout(line []byte) {
-	text := w.logLine(line)
+	text := w.logLine(line, false /* isStderr */)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.firstPrint == "" {

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import json
+import logging
 import os
 import sys
 from collections.abc import Callable, Iterator
@@ -88,6 +89,10 @@ class Program:
 
 def serve_standard_streams(program: Program) -> None:
     """Answers requests until standard input ends."""
+    # Python prints a bare message unless logging is configured, and Hone's log prefers lines that name their level.
+    if logging.lastResort:
+        logging.lastResort.setFormatter(logging.Formatter("%(levelname)s: %(message)s"))
+
     try:
         with _standard_streams() as (requests, responses):
             write_lock = Lock()
