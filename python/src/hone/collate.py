@@ -8,6 +8,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from ._data.images import decode_image
 from ._data.serialize import IMAGE_FORMATS
 
 if TYPE_CHECKING:
@@ -17,10 +18,10 @@ if TYPE_CHECKING:
 def collate(samples: Sequence[Sample]) -> dict[str, Any]:
     """A batch: the samples' files by name, decoded, with their importance weights and digests.
 
-    Images become arrays of shape (channels, height, width), with the values of ``numpy.asarray``. Numbers in JSON
-    become arrays too. Everything else is a list with one entry per sample, as are files that differ in shape and files
-    that only some samples have (None for the others). If PyTorch is imported, the arrays are tensors. Needs numpy, and
-    Pillow for images.
+    Images become arrays of shape (channels, height, width), with their stored values and depth; the pages of a TIFF are
+    a further first axis. Numbers in JSON become arrays too. Everything else is a list with one entry per sample, as are
+    files that differ in shape, files that only some samples have (None for the others), and numbers that no one type
+    holds exactly. If PyTorch is imported, the arrays are tensors. Needs numpy, and Pillow for images.
 
     >>> batch = hone.collate(samples)                                           # doctest: +SKIP
     >>> batch["image.png"].shape, batch["label.json"]["class"][:2]              # doctest: +SKIP
@@ -65,13 +66,8 @@ def _decode(name: str, file: bytes) -> Any:
     if extension not in IMAGE_FORMATS:
         return file
 
-    try:
-        from PIL import Image
-    except ModuleNotFoundError as error:
-        raise ModuleNotFoundError(f"{name} needs Pillow to be decoded: install it, or give a collate_fn") from error
-
-    pixels = np.array(Image.open(io.BytesIO(file)))
-    return pixels[None] if pixels.ndim == 2 else pixels.transpose(2, 0, 1)
+    pixels = decode_image(name, file)
+    return np.stack(pixels) if isinstance(pixels, list) and _can_stack(pixels) else pixels
 
 
 def _merge(values: list[Any]) -> Any:
@@ -81,16 +77,37 @@ def _merge(values: list[Any]) -> Any:
     first = values[0]
     if isinstance(first, Mapping) and all(isinstance(v, Mapping) and v.keys() == first.keys() for v in values):
         return {key: _merge([value[key] for value in values]) for key in first}
-    if hasattr(first, "shape") and all(hasattr(v, "shape") and v.shape == first.shape for v in values):
+    if _can_stack(values):
         return _tensor(np.stack(values))
     if all(isinstance(value, (int, float)) for value in values):
-        return _tensor(np.array(values))
+        # Left to itself, numpy may make floats of 64-bit seeds.
+        are_large = all(isinstance(value, int) and 0 <= value < 1 << 64 for value in values) and max(values) >= 1 << 63
+        numbers = np.array(values, "uint64" if are_large else None)
+        is_exact = all(isinstance(value, float) or value == number for value, number in zip(values, numbers.tolist()))
+        if is_exact and not numbers.dtype.hasobject:
+            return _tensor(numbers)
     return [_tensor(value) for value in values]
 
 
+def _can_stack(values: list[Any]) -> bool:
+    """Whether the values are arrays of one shape, and one type holds them all."""
+    import numpy as np
+
+    if not all(hasattr(value, "shape") and value.shape == values[0].shape for value in values):
+        return False
+    types = {value.dtype for value in values}
+    if any(dtype.kind not in "biufc" for dtype in types):
+        return len(types) == 1 or {dtype.kind for dtype in types} == {"U"}
+    has_long_integers = any(dtype.kind in "iu" and dtype.itemsize == 8 for dtype in types)
+    return not has_long_integers or np.result_type(*types).kind in "iu"
+
+
 def _tensor(value: Any) -> Any:
-    """Converts an array to a tensor, if PyTorch is imported. Returns any other value unchanged."""
+    """Converts an array to a tensor, if PyTorch is imported and has its type. Returns any other value unchanged."""
     torch = sys.modules.get("torch")
     if torch is None or not hasattr(value, "shape"):
         return value
-    return torch.from_numpy(value.copy("C"))
+    try:
+        return torch.from_numpy(value.astype(value.dtype.newbyteorder("="), order="C"))
+    except TypeError:  # such as text, or uint16 before PyTorch 2.3
+        return value

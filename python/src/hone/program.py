@@ -443,7 +443,8 @@ def generator(
 
     The function returns the sample's files by name. ``bytes`` are written unchanged and a ``str`` as UTF-8. An image
     such as ``image.png`` may also be a PIL image, an array or a tensor, and ``depth.npy`` an array or a tensor.
-    Anything else is written as JSON.
+    A file such as ``label.json`` may be any value that JSON has. None, a list or a mapping for a file of another format
+    fails the sample.
 
     ``version`` identifies the code and everything it loads: change it when the same seed would give different bytes.
     ``outputs`` are the names of the files that every sample has. ``deterministic`` promises that equal seeds give equal

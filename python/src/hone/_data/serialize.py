@@ -10,6 +10,7 @@ import importlib
 import io
 import json
 import math
+import re
 import struct
 import sys
 import zlib
@@ -21,8 +22,18 @@ from ..errors import log
 JPEGS = dict.fromkeys(("jpg", "jpeg", "jpe", "jfif"), "JPEG")
 IMAGE_FORMATS = {"png": "PNG", "webp": "WEBP", "tif": "TIFF", "tiff": "TIFF"} | JPEGS
 """Image file extensions, with PIL's format names."""
-BINARY = {*IMAGE_FORMATS, "exr", "npy", "npz", "wav", "mp4"}
+BINARY = {
+    *IMAGE_FORMATS,
+    *("exr", "bmp", "gif", "wav", "flac", "mp3", "ogg", "mp4", "mov", "mkv", "webm", "avi", "dcm", "nii", "glb"),
+    *("npy", "npz", "h5", "hdf5", "safetensors", "pt", "pth", "pkl", "parquet", "arrow", "gz", "zip", "tar"),
+}
 """Extensions of binary files. A value of the wrong type for one, such as a path, is a mistake."""
+JSON = ("json", "jsonl", "gltf")
+"""The ends of the extensions of JSON files, which include ndjson and geojson."""
+NUMBERED = re.compile(r"(^|[^a-z])(mask|seg|segmentation|instance|semantic)s?([^a-z]|$)")
+"""Matches the name of an image whose pixels are the numbers of objects or classes."""
+MEASURED = re.compile(r"mask|label|depth|normal|flow|(^|[^a-z])(ids?|gt|index)([^a-z]|$)")
+"""Matches further names of images that may have measurements."""
 MASK = "mask.png"
 """The file whose pixels are object numbers, not intensities."""
 TOLERANCE = 0.0019
@@ -62,8 +73,9 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
         array, tensor, mapping   npz               an archive
         anything else            in BINARY         TypeError
         str                      any other         UTF-8
-        array, tensor            any but json      TypeError
-        anything else            any other         JSON
+        anything else            in JSON           JSON
+        number, boolean          any other         its text, as in JSON
+        anything else            any other         TypeError
     """
     if isinstance(value, (bytes, bytearray, memoryview)):
         return _ready(bytes(value))
@@ -82,7 +94,7 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
         # A PIL image. Its modes I and F have more than 8 bits.
         _check_depth(name, str(getattr(value, "mode", "")).startswith(("I", "F")))
         image = value.copy() if hasattr(value, "copy") else value
-        return functools.partial(_encode_image, image, extension)
+        return functools.partial(_encode_image, name, image)
 
     array = _to_array(value)
     if extension == "npz" and (array is not None or isinstance(value, Mapping)):
@@ -91,8 +103,8 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
         raise TypeError(f"{name} is {kind(value)}; pass the file's content as bytes")
     if isinstance(value, str):
         return _ready(value.encode())
-    if array is not None and extension != "json":
-        raise TypeError(f"{name} is {kind(value)}; pass the file's content as a string")
+    if not extension.endswith(JSON) and not isinstance(value, (int, float)):
+        raise TypeError(f"{name} is {kind(value)}; pass the file's content as a string, or call the file .json")
 
     try:
         text = json.dumps(_with_plain_keys(value), allow_nan=False, separators=(",", ":"), default=_array_to_list)
@@ -220,14 +232,25 @@ def _encode_pixels(name: str, extension: str, pixels: Pixels) -> bytes:
 
     _check_depth(name, array.dtype.itemsize > 1)
     try:
-        return _encode_image(importlib.import_module("PIL.Image").fromarray(array), extension)
+        return _encode_image(name, importlib.import_module("PIL.Image").fromarray(array))
     except ImportError:
         raise TypeError(f"{name} is an array, and this format needs PIL, which is not installed: use a png") from None
 
 
-def _encode_image(image: Any, extension: str) -> bytes:
+def _encode_image(name: str, image: Any) -> bytes:
+    """Encodes a PIL image. Only a picture may be compressed with loss, which would change a mask's numbers."""
+    image_format = IMAGE_FORMATS[name.rpartition(".")[2]]
+    if image_format == "JPEG" and NUMBERED.search(name):
+        raise TypeError(f"{name} is named like a mask, and JPEG would change its values: use a png")
+
+    options = {}
+    if image_format == "WEBP" and (NUMBERED.search(name) or MEASURED.search(name)):
+        options = {"lossless": True, "exact": True}
+        if getattr(image, "mode", "") == "P":  # WebP has no palette, so Pillow would store the colours
+            raise TypeError(f"{name} has a palette, and WebP would lose its numbers: use a png")
+
     file = io.BytesIO()
-    image.save(file, IMAGE_FORMATS[extension])
+    image.save(file, image_format, **options)
     return file.getvalue()
 
 
