@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import time
@@ -158,7 +159,10 @@ class Client(Transport):
     """A client of a server or a cluster. It may be shared between threads and processes.
 
     ``server`` is a URL, or a comma-separated list of a cluster's nodes; the client finds and remembers the leader. It
-    defaults to the environment variable ``HONE_SERVER``, then to the token's nodes, then to ``http://127.0.0.1:7070``.
+    defaults to the environment variable ``HONE_SERVER``, then to the token's nodes, then to the server of the project
+    that contains the working directory, and outside a project to ``http://127.0.0.1:7070``. Only :meth:`sql` works
+    while a project's server is not running; ``hone open`` starts it.
+
     If no server is reachable or available, a request is retried with jittered exponential backoff for ``patience``
     seconds, and then raises :class:`Unavailable`, which names each server and its error. The default is 30 seconds, or
     five minutes once a server has responded, so that a job survives a server restart. A request that the server rejects
@@ -262,6 +266,9 @@ class Client(Transport):
         [{'light': 'low', 'accuracy': 0.61}, {'light': 'day', 'accuracy': 0.93}]
         >>> client.sql("select * from parts.outcomes").to_pandas()              # doctest: +SKIP
         """
+        if self._project and not self._project.address():
+            return Answer._of_stream(functools.partial(self._project.query, query))
+
         body = {"query": query}
         table = self.post("/v1/sql", body)
 

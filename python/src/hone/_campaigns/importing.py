@@ -7,7 +7,7 @@ import os
 import subprocess
 
 from .._http.transport import Transport
-from .._outcomes.slices import _find_binary
+from .._utils.binary import find_binary
 from ..errors import HoneError, log
 
 PROGRESS = "Hashing and packing"
@@ -16,7 +16,7 @@ _ROUTINE = (PROGRESS, "using the only space")  # the lines on standard error tha
 
 def import_folder(client: Transport, folder: str | os.PathLike[str], flags: dict[str, str]) -> str:
     """Returns the dataset version that has the folder's content. Empty flags are omitted."""
-    command = [_find_binary("import_folder"), "import", "--output=json"]
+    command = [find_binary("import_folder"), "import", "--output=json"]
     command += [f"--{flag}={value}" for flag, value in flags.items() if value]
     command.append(os.path.abspath(folder))
 

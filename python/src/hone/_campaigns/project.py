@@ -12,6 +12,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, Self
 
+from .._utils.binary import installed_binary
 from ..errors import HoneError
 
 # A shell script that runs its arguments as a command, and kills the command when standard input closes. That happens
@@ -49,8 +50,6 @@ class Project:
         self._arguments = ["run", *flags, os.fspath(folder)]
 
     def __enter__(self) -> Self:
-        from ..__main__ import program
-
         # The placeholder {results} means that hone run itself is to call a training command, which this block replaces.
         documents = self._job_file.parents[1].glob("hone.y*ml")
         if any(b"{results}" in path.read_bytes() for path in documents):
@@ -61,7 +60,7 @@ class Project:
             self._output = resources.enter_context(tempfile.TemporaryFile("w+"))
             self._log = resources.enter_context(tempfile.TemporaryFile("w+", errors="replace"))
             process = subprocess.Popen(
-                ["/bin/sh", "-c", SUPERVISOR, "sh", program() or "hone", *self._arguments],
+                ["/bin/sh", "-c", SUPERVISOR, "sh", installed_binary() or "hone", *self._arguments],
                 stdin=subprocess.PIPE,
                 stdout=self._output,
                 stderr=self._log,

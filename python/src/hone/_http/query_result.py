@@ -10,6 +10,7 @@ import uuid
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from importlib import import_module
+from itertools import islice
 from json import loads
 from pathlib import Path
 from typing import IO, Any
@@ -28,6 +29,8 @@ FORMATS = {
     ".jsonl": NDJSON,
     ".arrow": ARROW,
 }
+
+MAX_EAGER_ROWS = 10_000
 
 # A result that fails after its first rows ends in a line with this marker and a problem document, of at most that size.
 FAILURE_MARKER = b"\n#hone: the result is incomplete: "
@@ -78,6 +81,13 @@ class Answer(list[dict[str, Any]]):
     def __init__(self, rows: Iterable[dict[str, Any]], ask: Rerun) -> None:
         super().__init__(rows)
         self._rerun = ask
+
+    @staticmethod
+    def _of_stream(ask: Rerun) -> Answer:
+        """Runs a query that can only be streamed. Like the server's, a long result is fetched again on first access."""
+        with ask(NDJSON) as lines:
+            rows = [loads(line) for line in islice(lines, MAX_EAGER_ROWS + 1)]
+        return LongAnswer([], ask) if len(rows) > MAX_EAGER_ROWS else Answer(rows, ask)
 
     def __reduce_ex__(self, protocol: object) -> Any:
         return list, (list(self),)  # copies and pickles are plain lists

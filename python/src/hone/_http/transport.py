@@ -12,7 +12,8 @@ from typing import IO, Any
 from urllib.parse import urlencode
 
 from ..errors import HoneError, Unavailable
-from .nodes import Servers
+from .nodes import DEFAULT_SERVER, Servers
+from .project_server import ProjectServer
 from .request import Elsewhere, Reached, Request, hang_up, send
 from .retry import MAX_PAUSE, jitter, patiently
 from .tokens import Untrusted, from_environment, from_login
@@ -43,9 +44,23 @@ class Transport:
         self._token = token
         self._servers = Servers(self._given, token)
         self.server = str(self._servers)
-        """The configured servers, without credentials."""
+        """The configured servers, without credentials. It is empty while a project's server is not running."""
         self._patience = patience
         self._has_responded = False
+
+        # A server at the default address may be that of another project.
+        names_server = self._given or self.server != DEFAULT_SERVER
+        self._project = None if names_server else ProjectServer.find()
+        self._follow_project()
+
+    def _follow_project(self) -> None:
+        """Points the client at its project's server, which may have another port after each start."""
+        if self._project is None or (address := self._project.address()) == self.server:
+            return
+        if address:
+            self._token = self._project.token() or self._token
+            self._servers = Servers(address, self._token)
+        self.server = address
 
     @property
     def patience(self) -> float:
@@ -128,6 +143,10 @@ class Transport:
 
     def _try_servers(self, request: Request) -> Reached:
         """Tries each server at most once, following redirects, until one responds."""
+        self._follow_project()
+        if self._project and not self.server:
+            raise self._project.stopped()
+
         failures: dict[str, Unavailable] = {}  # of every server that has been tried
         for first in self._servers.turn():
             server = first

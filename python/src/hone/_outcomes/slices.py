@@ -5,7 +5,6 @@ from __future__ import annotations
 import html
 import json
 import os
-import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence
@@ -13,6 +12,7 @@ from dataclasses import asdict, dataclass, fields
 from pathlib import Path
 from typing import Any, overload
 
+from .._utils.binary import find_binary
 from ..errors import HoneError
 from .rows import plain
 
@@ -158,7 +158,7 @@ def slices(
             joined = names if isinstance(names, str) else ",".join(names)
             flags[flag] = joined or None
 
-        command = [_find_binary("hone.slices"), "slices", "--output=json"]
+        command = [find_binary("hone.slices"), "slices", "--output=json"]
         command += [f"--{flag}={value}" for flag, value in flags.items() if value is not None]
         command += [f"--column={name}={kind}" for name, kind in (columns or {}).items()]
         command.append(_save_table(table, Path(folder, "table")))
@@ -176,16 +176,6 @@ def _finding(document: dict[str, Any]) -> Finding:
     if "baseline" in document:
         document["elsewhere"] = document["baseline"]["rate"]
     return Finding(**{field.name: document[field.name] for field in fields(Finding)})
-
-
-def _find_binary(caller: str) -> str:
-    """The binary that was installed with this package, or else the one on PATH. An error names ``caller``."""
-    from ..__main__ import program
-
-    binary = program() or shutil.which("hone")
-    if binary is None:
-        raise HoneError(f"{caller} needs the hone binary: install it with the package, or put it on PATH")
-    return str(binary)
 
 
 def _save_table(table: Any, path: Path) -> str:
