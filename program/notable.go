@@ -41,13 +41,15 @@ func (n *notableLines) choose(line string, isStderr bool, now time.Time) (messag
 	}
 
 	message = strings.TrimSpace(progressBar.ReplaceAllString(terminalCode.ReplaceAllString(line, ""), ""))
+	// The first of the two words gives the level: a warning may advise to set DEBUG.
+	beforeRoutine := routineWord.Split(message, 2)
 	chosen := n.others
 	switch {
-	case message == "", routineWord.MatchString(message):
+	case message == "":
 		return "", false
-	case warningWord.MatchString(message):
+	case warningWord.MatchString(beforeRoutine[0]):
 		chosen = n.warnings
-	case !isStderr:
+	case !isStderr, len(beforeRoutine) > 1:
 		return "", false
 	}
 

@@ -25,6 +25,7 @@ func TestWarningsReachTheDefaultLogAndProgressDoesNot(t *testing.T) {
 		"a warning before a bar": {stderr: "Warning: no GPU" + bar + "\n", want: "Warning: no GPU"},
 		"a coloured warning":     {stderr: "\x1b[33mWARN\x1b[0m no GPU\n", want: "WARN no GPU"},
 		"a warning of Blender":   {stdout: "Warning: no texture", want: "Warning: no texture"},
+		"advice in a warning":    {stderr: "Warning: set DEBUG\n", want: "Warning: set DEBUG"},
 		"a bar of tqdm":          {stderr: bar + bar + "\n"},
 		"a bar without a total":  {stderr: "\r20it [00:02,  9.9it/s]\n"},
 		"a bar of signs":         {stderr: "3/9 [===>......] - ETA: 2s\n"},
