@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -17,103 +18,80 @@ import (
 
 // showObjects prints all rows of a query as JSON or YAML. first is its result up to the server's row limit. Nothing is
 // printed before the last row has arrived, because the first rows of YAML look like a whole document.
-func showObjects(ctx context.Context, cmd *cli.Command, query string, first *api.Table) error {
-	objects := newObjectList(first.Columns)
+func showObjects(ctx context.Context, cmd *cli.Command, query string, first *api.Table) (err error) {
+	var objects bytes.Buffer
 	if first.Truncated {
-		rows, err := cmdutil.NewClient(cmd).SQLRows(ctx, query, 0, api.NDJSON)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		if err := objects.addLines(rows); err != nil {
-			return fmt.Errorf("the result is incomplete: %w", err)
-		}
-	} else if err := objects.addRows(first.Rows); err != nil {
+		err = writeAllObjects(ctx, cmd, &objects, query)
+	} else {
+		err = writeObjects(&objects, first)
+	}
+	if err != nil {
 		return err
 	}
 
 	if cmd.String("output") == cmdutil.OutputYAML {
-		return humanize.WriteYAML(cmd.Writer, json.RawMessage(objects.finish()))
+		return humanize.WriteYAML(cmd.Writer, json.RawMessage(objects.Bytes()))
 	}
-	_, err := cmd.Writer.Write(objects.finish())
+	_, err = objects.WriteTo(cmd.Writer)
 	return err
 }
 
-// objectList builds a JSON array of objects by hand, because encoding/json would sort the keys of a map.
-type objectList struct {
-	keys [][]byte
-	text bytes.Buffer
+// writeAllObjects runs a query again without the row limit, and writes its lines of NDJSON as a JSON array.
+func writeAllObjects(ctx context.Context, cmd *cli.Command, w *bytes.Buffer, query string) error {
+	rows, err := cmdutil.NewClient(cmd).SQLRows(ctx, query, 0, api.NDJSON)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+
+	w.WriteByte('[')
+	decoder := json.NewDecoder(rows)
+	for separator := ""; ; separator = "," {
+		var object json.RawMessage
+		if err := decoder.Decode(&object); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return fmt.Errorf("the result is incomplete: %w", err)
+		}
+		fmt.Fprintf(w, "%s\n  %s", separator, object)
+	}
+	w.WriteString("\n]\n")
+	return nil
 }
 
-// newObjectList gives duplicate column names a numeric suffix.
-func newObjectList(columns []string) *objectList {
-	l := &objectList{}
+// writeObjects writes a JSON array of objects, keeping the column order. Duplicate column names get a numeric
+// suffix.
+func writeObjects(w io.Writer, t *api.Table) error {
+	// The objects are written by hand, because encoding/json would sort the keys of a map.
+	keys := make([]string, len(t.Columns))
 	taken := map[string]bool{}
-	for _, column := range columns {
+	for i, column := range t.Columns {
 		name := column
 		for n := 2; taken[name]; n++ {
 			name = fmt.Sprintf("%s_%d", column, n)
 		}
 		taken[name] = true
 		key, _ := json.Marshal(name) // a string always encodes
-		l.keys = append(l.keys, key)
+		keys[i] = string(key)
 	}
-	return l
-}
 
-func (l *objectList) addRows(rows [][]any) error {
-	for _, row := range rows {
-		if len(row) != len(l.keys) {
-			return fmt.Errorf("a row has %d values for %d columns", len(row), len(l.keys))
-		}
-
-		separator := ","
-		if l.text.Len() == 0 {
-			separator = "["
-		}
-		l.text.WriteString(separator + "\n  {")
-		for i, cell := range row {
+	var objects []string
+	for _, row := range t.Rows {
+		members := make([]string, len(keys))
+		for i, key := range keys {
+			var cell any
+			if i < len(row) {
+				cell = row[i]
+			}
 			value, err := json.Marshal(cell)
 			if err != nil {
 				return err
 			}
-			if i > 0 {
-				l.text.WriteByte(',')
-			}
-			fmt.Fprintf(&l.text, "%s:%s", l.keys[i], value)
+			members[i] = key + ":" + string(value)
 		}
-		l.text.WriteByte('}')
+		objects = append(objects, "\n  {"+strings.Join(members, ",")+"}")
 	}
-	return nil
-}
 
-// addLines adds the rows of NDJSON. It takes the values by position, since the server renames duplicates differently.
-func (l *objectList) addLines(lines io.Reader) error {
-	decoder := json.NewDecoder(lines)
-	decoder.UseNumber()
-	var row []any
-	for {
-		token, err := decoder.Token()
-		switch {
-		case errors.Is(err, io.EOF) && row == nil:
-			return nil
-		case err != nil, token == json.Delim('{'):
-		case token == json.Delim('}'):
-			err = l.addRows([][]any{row})
-			row = nil
-		default: // a key
-			row = append(row, nil)
-			err = decoder.Decode(&row[len(row)-1])
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-func (l *objectList) finish() []byte {
-	if l.text.Len() == 0 {
-		return []byte("[]\n")
-	}
-	return append(l.text.Bytes(), "\n]\n"...)
+	_, err := fmt.Fprintf(w, "[%s]\n", humanize.Optional("%s\n", strings.Join(objects, ",")))
+	return err
 }

@@ -76,8 +76,8 @@ def test_slices_of_a_model_version(server: Server, binary: str, monkeypatch: pyt
 
 def test_json_and_yaml_have_all_rows_or_fail(server: Server, binary: str) -> None:
     query = "SELECT i, -i AS i FROM range(12000) r(i)"
-    assert json.loads(server.hone("sql", "--output", "json", query))[11_999:] == [{"i": 11_999, "i_2": -11_999}]
-    assert server.hone("sql", "--output", "yaml", query).count("i_2:") == 12_000
+    assert json.loads(server.hone("sql", "--output", "json", query))[11_999:] == [{"i": 11_999, "i_1": -11_999}]
+    assert server.hone("sql", "--output", "yaml", query).count("i_1:") == 12_000
     with pytest.raises(hone.HoneError, match="more than 10000 rows"):
         server.client.get("/v1/sql", {"q": query, "format": "json"})
 
@@ -105,7 +105,7 @@ def test_an_export_of_outcomes_can_be_pushed_again(new_server: Callable[[], Serv
     with hone.Run(space="s", model="m@1", client=server.client) as run:
         run.log([{"example": "@" + level, "scenario": {"snr": level}, "correct": True} for level in levels])
 
-    query = "SELECT example, snr, correct FROM s.outcomes WHERE model = 'm@{}' ORDER BY example"
+    query = "SELECT example, snr, correct FROM s.outcomes WHERE model_version = '{}' ORDER BY example"
     file = tmp_path / "outcomes.csv"
     server.client.sql(query.format(1)).save(file)
     server.hone("outcomes", "push", str(file), "--space", "s", "--model", "m@2")
