@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"image"
 	"iter"
-	"math"
 	"path"
 	"slices"
 	"strings"
@@ -91,7 +90,11 @@ func (g mediaGate) Judge(ctx context.Context, s *Sample) (ok bool, reason string
 			motions = append(motions, *r.Motion)
 		}
 		if reason == "" && !matchesAny(g.Ignore, m.Ext) {
-			reason = g.defectOf(s, m)
+			r, err := readingOf(ctx, s, m)
+			if err != nil {
+				return false, "", nil, err
+			}
+			reason = g.defectOf(s, m, r)
 		}
 	}
 	if reason == "" {
@@ -120,23 +123,13 @@ func (g mediaGate) read(ctx context.Context, s *Sample, withPreview bool) error 
 	readings := map[string]*mediareader.Reading{}
 	shown := s.shownFile()
 	for _, m := range s.Members {
-		if matchesAny(g.Ignore, m.Ext) {
-			continue
-		}
-		isVariant, isLarge := needsPillow(m)
-		if mediafile.KindOf(m) == "" && !isVariant && !isLarge {
+		if matchesAny(g.Ignore, m.Ext) || (mediafile.KindOf(m) == "" && !isVariant(m)) {
 			continue
 		}
 
-		// A preview would let an image pass the gates that reject its size.
-		r, err := mediareader.Check(ctx, m, withPreview && m.Ext == shown.Ext && !isLarge)
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case errors.Is(err, mediareader.ErrUnsupported):
-			r = unreadable(m, strings.TrimPrefix(err.Error(), m.Ext+" "+mediareader.ErrUnsupported.Error()+": "))
-		case err != nil:
-			return fmt.Errorf("%s %w. To skip the file, %s", misconfigured, err, listUnder("ignore", m.Ext))
+		r, err := readInPython(ctx, m, withPreview && m.Ext == shown.Ext)
+		if err != nil {
+			return err
 		}
 		readings[m.Ext] = r
 	}
@@ -144,42 +137,58 @@ func (g mediaGate) read(ctx context.Context, s *Sample, withPreview bool) error 
 	return nil
 }
 
-// unreadable is the reading of a file of a known format that the gate cannot decode. To accept the file would count it as
-// checked. The leader pauses a campaign whose first samples all have such a file.
+// readInPython returns an error only if this machine cannot read any file of that kind.
+func readInPython(ctx context.Context, m loop.Member, withPreview bool) (*mediareader.Reading, error) {
+	r, err := mediareader.Check(ctx, m, withPreview)
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case errors.Is(err, mediareader.ErrUnsupported):
+		_, cause, _ := strings.Cut(err.Error(), mediareader.ErrUnsupported.Error()+": ")
+		return unreadable(m, cause), nil
+	case err != nil:
+		return nil, fmt.Errorf("%s %w. To skip the file, %s", misconfigured, err, listUnder("ignore", m.Ext))
+	}
+	return r, nil
+}
+
+// unreadable is the reading of a file of a known format that the gate cannot decode. To accept the file would count it
+// as checked. The leader pauses a campaign whose first samples have such a file.
 func unreadable(m loop.Member, cause string) *mediareader.Reading {
 	return &mediareader.Reading{Problem: fmt.Sprintf("is unchecked, since %sit (%s); to accept it so, %s",
 		mediafile.CannotRead, cause, listUnder("ignore", m.Ext))}
 }
 
-// needsPillow reports why only Python can decode an image: it is a variant, such as a TIFF with fractions, or it is whole
-// but has more pixels than this process decodes.
-func needsPillow(m loop.Member) (isVariant, isLarge bool) {
+// isVariant reports whether a file is an image that only Python can decode, such as a TIFF with fractions.
+func isVariant(m loop.Member) bool {
 	if !isImage(m) {
-		return false, false
+		return false
 	}
-	file, err := imagefile.Open(m.Bytes, math.MaxInt64)
-	switch {
-	case err != nil:
-	case int64(file.Width)*int64(file.Height) > loop.MaxPixels:
-		return false, imagefile.Verify(m.Bytes) == nil
-	case file.Format == "tiff": // its header does not show every variant
+	file, err := imagefile.Open(m.Bytes, loop.MaxPixels)
+	if err == nil && file.Format == "tiff" { // its header does not show every variant
 		_, err = imagefile.Decode(m.Bytes, loop.MaxPixels)
-	default:
+	} else if err == nil {
 		err = file.Problem
 	}
-	return errors.Is(err, imagefile.ErrVariant), false
+	return errors.Is(err, imagefile.ErrVariant)
 }
 
-// defectOf returns the reason to reject a sample for one of its files, or "".
-func (g mediaGate) defectOf(s *Sample, m loop.Member) string {
-	r := s.readings[m.Ext]
-	switch {
-	case r != nil:
-	case isImage(m):
-		r = readImage(s, m)
-	default:
-		r = readNatively(m)
+// readingOf returns what the gate finds in one of a sample's files.
+func readingOf(ctx context.Context, s *Sample, m loop.Member) (*mediareader.Reading, error) {
+	if r := s.readings[m.Ext]; r != nil {
+		return r, nil
 	}
+	if !isImage(m) {
+		return readNatively(m), nil
+	}
+	if r := readImage(s, m); r != nil {
+		return r, nil
+	}
+	return readInPython(ctx, m, false /* withPreview */)
+}
+
+// defectOf returns the reason to reject a sample for the reading of one of its files, or "".
+func (g mediaGate) defectOf(s *Sample, m loop.Member, r *mediareader.Reading) string {
 	if r.Problem != "" {
 		return m.Ext + " " + r.Problem
 	}
@@ -212,11 +221,12 @@ func listUnder(parameter, name string) string {
 	return fmt.Sprintf("add {%s: {%s: [%q]}} to the campaign's gates", mediafile.Gate, parameter, name)
 }
 
-// readImage returns the defects of an image that needs no Python.
+// readImage returns the defects of an image, or nil if the image is whole but needs Python: it is too large, or of a
+// variant that its header does not show.
 func readImage(s *Sample, m loop.Member) *mediareader.Reading {
 	img, err := s.Picture(m.Ext)
 	if err != nil && cmp.Or(imagefile.Damage(m.Bytes), imagefile.Verify(m.Bytes)) == nil {
-		return unreadable(m, "it is of another format than its name says, or of an unknown variant")
+		return nil
 	} else if err != nil {
 		return &mediareader.Reading{Problem: strings.TrimPrefix(err.Error(), m.Ext+" ")}
 	}

@@ -55,7 +55,7 @@ func TestMediaRejectsBrokenFilesOfEveryKnownFormat(t *testing.T) {
 		"NaN in a sound":              {files: []string{"sound.wav", sound(0, float32(math.NaN()))}, reason: "has NaN values"},
 		"a sound in RF64":             {files: []string{"sound.wav", "RF64" + sound(0, 0, 0)[4:]}, reason: "is silent"},
 		"MP3 in the name of a WAV":    {files: []string{"sound.wav", "ID3" + tone}, reason: mediafile.CannotRead},
-		"EXR in the name of a PNG":    {files: []string{"depth.png", "v/1\x01" + ramp}, reason: `{media: {ignore: ["depth.png"]}}`},
+		"EXR in the name of a PNG":    {files: []string{"depth.png", "v/1\x01" + ramp}, reason: "is not a readable image"},
 		"a format of the user":        {files: []string{"scene.bin", "\x00\x01", "warnings.txt", ""}},
 		"an image without objects":    {files: []string{"image.png", ramp, "objects.txt", ""}},
 		"an empty text with a label":  {files: []string{"label.json", "{}", "text.txt", "\n"}, reason: "text.txt is empty"},
