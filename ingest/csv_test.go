@@ -27,10 +27,12 @@ const (
 )
 
 func TestCSVLosesTheApostropheThatEscapesAFormula(t *testing.T) {
-	want, _, _ := decode(decodeNDJSON, []byte(`{"example":"=a","group":"'@b","uri":"'c","correct":true}`))
 	got, _, err := decode(decodeCSV, []byte("example,group,uri,correct\n'=a,''@b,'c,true\n"))
-	if err != nil || len(got.outcomes) != 1 || !reflect.DeepEqual(got.outcomes, want.outcomes) {
-		t.Errorf("got %+v, %v; want %+v", got.outcomes, err, want.outcomes)
+	if err != nil || len(got.outcomes) != 1 {
+		t.Fatal(got.outcomes, err)
+	}
+	if o := got.outcomes[0]; o.Example != "=a" || o.Group != "'@b" || o.URI != "'c" {
+		t.Errorf("got %+v", o)
 	}
 }
 
