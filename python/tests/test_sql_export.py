@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import hone
-from servers import Server
+from servers import Server, wait_until
 
 MANY = "SELECT i, md5(i::VARCHAR) AS text FROM range(300000) r(i)"
 FAILS_LATE = "SELECT if(i < 400000, md5(i::VARCHAR), error('bad row ' || i)) AS text FROM range(500000) r(i)"
@@ -110,3 +110,15 @@ def test_an_export_of_outcomes_can_be_pushed_again(new_server: Callable[[], Serv
     server.client.sql(query.format(1)).save(file)
     server.hone("outcomes", "push", str(file), "--space", "s", "--model", "m@2")
     assert server.client.sql(query.format(2)) == server.client.sql(query.format(1)) != []
+
+
+def test_json_lists_the_whole_review_queue(new_server: Callable[[], Server], tmp_path: Path) -> None:
+    server = new_server()
+    server.work()
+    (tmp_path / "campaign.yaml").write_text(
+        "{name: queued, space: shapes, generator: shapes, make: [{count: 60}], false_rejections: 0.01, "
+        "gates: [{artifacts: {checks: [noise]}}]}"
+    )
+    server.hone("campaign", "create", str(tmp_path / "campaign.yaml"))
+    wait_until(lambda: server.client.campaign("queued")["state"], lambda state: state == "done")
+    assert len(json.loads(server.hone("review", "list", "queued", "--output", "json"))["items"]) == 60

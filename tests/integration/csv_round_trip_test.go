@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/dataio/recordfile"
-	"hone/dataio/records"
+	recordtypes "hone/dataio/records"
 	"hone/dataio/tablefile"
 	"hone/internal/lists"
 	"hone/internal/spreadsheet"
@@ -48,7 +48,7 @@ func TestEachReaderOfTablesReadsHonesCSVBack(t *testing.T) {
 	}
 
 	rows, err := recordfile.Read(file)
-	if got := lists.Map(rows, func(r records.Record) string { return r.Text("=label") }); !slices.Equal(got, texts) {
+	if got := lists.Map(rows, func(r recordtypes.Record) string { return r.Text("=label") }); !slices.Equal(got, texts) {
 		t.Errorf("recordfile has read %q, %v; want %q", got, err, texts)
 	}
 }

@@ -48,11 +48,6 @@ make: [{where: {light: low}, count: 100}, {where: {light: day}, count: 100}], ga
 	if len(unjudged) != 2*19 || len(boosted) != 2*16 || !slices.Contains(items[0].Why, "artifacts had no threshold for light=low") {
 		t.Fatalf("queued: %v and %v; the first is %+v", unjudged, boosted, items[0])
 	}
-	var whole api.ReviewQueue
-	_, out := s.hone("review", "d", "--output", "json")
-	if err := json.Unmarshal([]byte(out), &whole); err != nil || len(whole.Items) <= 50 || whole.Next != "" {
-		t.Errorf("without --limit, JSON lists %d of %d samples (%v)", len(whole.Items), whole.Pending, err)
-	}
 	s.expect("status", 0, "Campaign d has samples that its gates could not decide (samples to review: 38). → hone review d")
 	var paged []string
 	for f := (api.ReviewFilter{Queue: "uncalibrated", Limit: 7}); len(paged) == 0 || f.After != ""; {
