@@ -40,7 +40,7 @@ type mediaGate struct {
 func (mediaGate) Name() string { return mediafile.Gate }
 
 // Version is raised when the gate would give another verdict, preview or digest for the same sample.
-func (mediaGate) Version() string { return "2" }
+func (mediaGate) Version() string { return "3" }
 
 func (mediaGate) Parameters() []loop.GateParameter {
 	return []loop.GateParameter{{
@@ -90,7 +90,11 @@ func (g mediaGate) Judge(ctx context.Context, s *Sample) (ok bool, reason string
 			motions = append(motions, *r.Motion)
 		}
 		if reason == "" && !matchesAny(g.Ignore, m.Ext) {
-			reason = g.defectOf(s, m)
+			r, err := readingOf(ctx, s, m)
+			if err != nil {
+				return false, "", nil, err
+			}
+			reason = g.defectOf(s, m, r)
 		}
 	}
 	if reason == "" {
@@ -123,19 +127,36 @@ func (g mediaGate) read(ctx context.Context, s *Sample, withPreview bool) error 
 			continue
 		}
 
-		r, err := mediareader.Check(ctx, m, withPreview && m.Ext == shown.Ext)
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case errors.Is(err, mediareader.ErrUnsupported):
-			continue // like a file of an unknown format
-		case err != nil:
-			return fmt.Errorf("%s %w. To skip the file, %s", misconfigured, err, listUnder("ignore", m.Ext))
+		r, err := readInPython(ctx, m, withPreview && m.Ext == shown.Ext)
+		if err != nil {
+			return err
 		}
 		readings[m.Ext] = r
 	}
 	s.readings = readings
 	return nil
+}
+
+// readInPython returns an error only if this machine cannot read any file of that kind.
+func readInPython(ctx context.Context, m loop.Member, withPreview bool) (*mediareader.Reading, error) {
+	r, err := mediareader.Check(ctx, m, withPreview)
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case errors.Is(err, mediareader.ErrUnsupported):
+		_, cause, _ := strings.Cut(err.Error(), mediareader.ErrUnsupported.Error()+": ")
+		return unreadable(m, cause), nil
+	case err != nil:
+		return nil, fmt.Errorf("%s %w. To skip the file, %s", misconfigured, err, listUnder("ignore", m.Ext))
+	}
+	return r, nil
+}
+
+// unreadable is the reading of a file of a known format that the gate cannot decode. To accept the file would count it
+// as checked. The leader pauses a campaign whose first samples have such a file.
+func unreadable(m loop.Member, cause string) *mediareader.Reading {
+	return &mediareader.Reading{Problem: fmt.Sprintf("is unchecked, since %sit (%s); to accept it so, %s",
+		mediafile.CannotRead, cause, listUnder("ignore", m.Ext))}
 }
 
 // isVariant reports whether a file is an image that only Python can decode, such as a TIFF with fractions.
@@ -152,16 +173,22 @@ func isVariant(m loop.Member) bool {
 	return errors.Is(err, imagefile.ErrVariant)
 }
 
-// defectOf returns the reason to reject a sample for one of its files, or "".
-func (g mediaGate) defectOf(s *Sample, m loop.Member) string {
-	r := s.readings[m.Ext]
-	switch {
-	case r != nil:
-	case isImage(m):
-		r = readImage(s, m)
-	default:
-		r = readNatively(m)
+// readingOf returns what the gate finds in one of a sample's files.
+func readingOf(ctx context.Context, s *Sample, m loop.Member) (*mediareader.Reading, error) {
+	if r := s.readings[m.Ext]; r != nil {
+		return r, nil
 	}
+	if !isImage(m) {
+		return readNatively(m), nil
+	}
+	if r := readImage(s, m); r != nil {
+		return r, nil
+	}
+	return readInPython(ctx, m, false /* withPreview */)
+}
+
+// defectOf returns the reason to reject a sample for the reading of one of its files, or "".
+func (g mediaGate) defectOf(s *Sample, m loop.Member, r *mediareader.Reading) string {
 	if r.Problem != "" {
 		return m.Ext + " " + r.Problem
 	}
@@ -194,11 +221,12 @@ func listUnder(parameter, name string) string {
 	return fmt.Sprintf("add {%s: {%s: [%q]}} to the campaign's gates", mediafile.Gate, parameter, name)
 }
 
-// readImage returns the defects of an image that needs no Python.
+// readImage returns the defects of an image, or nil if the image is whole but needs Python: it is too large, or of a
+// variant that its header does not show.
 func readImage(s *Sample, m loop.Member) *mediareader.Reading {
 	img, err := s.Picture(m.Ext)
-	if err != nil && cmp.Or(imagefile.Damage(m.Bytes), imagefile.Verify(m.Bytes)) == nil { // it is whole, but too large or of an unknown variant
-		return &mediareader.Reading{}
+	if err != nil && cmp.Or(imagefile.Damage(m.Bytes), imagefile.Verify(m.Bytes)) == nil {
+		return nil
 	} else if err != nil {
 		return &mediareader.Reading{Problem: strings.TrimPrefix(err.Error(), m.Ext+" ")}
 	}

@@ -26,6 +26,16 @@ const (
 `
 )
 
+func TestCSVLosesTheApostropheThatEscapesAFormula(t *testing.T) {
+	got, _, err := decode(decodeCSV, []byte("example,group,uri,correct\n'=a,''@b,'c,true\n"))
+	if err != nil || len(got.outcomes) != 1 {
+		t.Fatal(got.outcomes, err)
+	}
+	if o := got.outcomes[0]; o.Example != "=a" || o.Group != "'@b" || o.URI != "'c" {
+		t.Errorf("got %+v", o)
+	}
+}
+
 // TestCSV: a row means the same in either encoding.
 func TestCSV(t *testing.T) {
 	want, wrong, err := decode(decodeNDJSON, []byte(asNDJSON))
