@@ -15,6 +15,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/httpapi/route"
 	"hone/spec"
 	"hone/spec/period"
 )
@@ -59,7 +60,7 @@ func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest,
 		return nil
 	}
 
-	_, samples, err := importedSamples(ctx, c.Server, &version)
+	_, samples, err := route.ImportedSamples(ctx, c.Server, &version)
 	if err != nil {
 		return err
 	}

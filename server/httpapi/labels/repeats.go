@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 // The same image may be in several versions of a dataset, as when a growing folder is imported every day. This file
@@ -53,7 +54,7 @@ func (c *routes) earlierContents(
 			continue
 		}
 
-		_, samples, err := importedSamples(ctx, c.Server, &v)
+		_, samples, err := route.ImportedSamples(ctx, c.Server, &v)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package labels
+package route
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/server/httpapi/route"
 )
 
 const (
@@ -16,17 +15,17 @@ const (
 	tarEndBytes = 1024
 )
 
-// packWriter stores samples in new packs, and sets the digests and addresses of their rows.
-type packWriter struct {
-	store route.Assets
-	epoch uint64
+// PackWriter stores samples in new packs, and sets the digests and addresses of their rows.
+type PackWriter struct {
+	Store Assets
+	Epoch uint64
 	// entries are the samples that are not stored yet, and pending the indices of their rows.
 	entries []byte
 	pending []int
 }
 
-// add adds the sample of the last row. Its address is complete after the next flush.
-func (w *packWriter) add(ctx context.Context, rows []loop.SampleRow, key string, members []loop.Member) (err error) {
+// Add adds the sample of the last row. Its address is complete after the next flush.
+func (w *PackWriter) Add(ctx context.Context, rows []loop.SampleRow, key string, members []loop.Member) (err error) {
 	row := &rows[len(rows)-1]
 	offset := len(w.entries)
 	w.entries, row.Digest, err = sample.AppendSample(w.entries, key, members)
@@ -40,16 +39,16 @@ func (w *packWriter) add(ctx context.Context, rows []loop.SampleRow, key string,
 	if len(w.entries) < packBytes && len(w.pending) < sample.MaxUnit {
 		return nil
 	}
-	return w.flush(ctx, rows)
+	return w.Flush(ctx, rows)
 }
 
-// flush stores the pending samples, if there are any.
-func (w *packWriter) flush(ctx context.Context, rows []loop.SampleRow) error {
+// Flush stores the pending samples, if there are any.
+func (w *PackWriter) Flush(ctx context.Context, rows []loop.SampleRow) error {
 	if len(w.pending) == 0 {
 		return nil
 	}
 
-	pack, err := w.store.PutPack(ctx, w.epoch, int64(len(w.pending)), func(out io.Writer) error {
+	pack, err := w.Store.PutPack(ctx, w.Epoch, int64(len(w.pending)), func(out io.Writer) error {
 		_, err := out.Write(append(w.entries, make([]byte, tarEndBytes)...))
 		return err
 	})
