@@ -66,6 +66,11 @@ const (
 	// PrivateImports adds Import.PrivateTo, and the ImportedBy and YieldsToImports of a space's versions.
 	PrivateImports = 13
 
+	// ExpiringAwaited gives the versions of awaited examples a retention period, and adds Imported.AwaitedOf.
+	ExpiringAwaited = 14
+	// WithdrawingLabels adds RecordLabels.Withdrawn and Label.Withdrawn.
+	WithdrawingLabels = 14
+
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
 	MinimumVersion = 13
@@ -104,6 +109,9 @@ func checkVersion(what string, version byte, known int) error {
 // A node of the previous release cannot decode a field that it does not know, so a command needs the version of the
 // newest field that it sets. A test checks every field against testdata/versions.txt.
 func (c *Command) RequiredVersion() int {
+	if c.RecordLabels != nil && len(c.RecordLabels.Withdrawn) > 0 {
+		return WithdrawingLabels
+	}
 	return MinimumVersion
 }
 
@@ -136,6 +144,9 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 
 	if s.version < Experiments {
 		s.migrateExperiments()
+	}
+	if s.version < ExpiringAwaited && c.To >= ExpiringAwaited {
+		s.dateAwaited()
 	}
 
 	// The ledger of monthly spending begins with version Budgeting.
