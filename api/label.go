@@ -85,18 +85,18 @@ type LabelledItem struct {
 	Kept         bool   `json:"kept,omitempty" doc:"Whether the example's files were copied, so that they outlive its dataset version"`
 
 	Prediction *Prediction    `json:"prediction,omitempty" doc:"The first that a request had for the example. Without boxes, it is omitted while the example is open"`
-	Earlier    []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced, oldest first"`
+	Earlier    []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced or withdrawn, oldest first"`
 }
 
 // LabelCount returns the number of the example's labels, the earlier ones included.
 func (item *LabelledItem) LabelCount() int {
 	if item.Author == "" {
-		return 0
+		return len(item.Earlier)
 	}
 	return len(item.Earlier) + 1
 }
 
-// EarlierLabel is a label that a later one has replaced.
+// EarlierLabel is a label that a later one has replaced, or that its author has withdrawn.
 type EarlierLabel struct {
 	Label
 	Author       string `json:"author"`
@@ -110,7 +110,7 @@ type LabelRequestList struct {
 
 // Labels are one author's answers. A request's body has at most 4 MiB.
 type Labels struct {
-	Labels   []Label `json:"labels" nullable:"false" maxItems:"10000" doc:"May be empty only with exported"`
+	Labels   []Label `json:"labels" nullable:"false" maxItems:"10000" doc:"May be empty only with exported or withdrawn"`
 	Author   string  `json:"author" minLength:"1" maxLength:"128"`
 	Overrule bool    `json:"overrule,omitempty" doc:"Replace other authors' labels instead of failing with 409"`
 	Restore  bool    `json:"restore,omitempty" doc:"With overrule: also record an answer that this author gave before, and that another author has replaced. Otherwise it counts as a duplicate"`
@@ -120,6 +120,8 @@ type Labels struct {
 
 	Exported []string `json:"exported,omitempty" maxItems:"10000" doc:"The examples that were handed out for labelling. Their files outlive their dataset version, so that late answers count"`
 	AsTasks  bool     `json:"as_tasks,omitempty" doc:"Whether a labelling tool has received the exported examples as tasks"`
+
+	Withdrawn []string `json:"withdrawn,omitempty" maxItems:"10000" doc:"The examples whose label this author takes back. They are open again. Another author's label stays"`
 }
 
 // LabelsRecorded is the result of [Labels].

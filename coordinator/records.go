@@ -248,7 +248,7 @@ func labelRecords(all []state.Labelling) (rows []map[string]any) {
 					"stated_author": label.StatedAuthor,
 					"started_from":  label.StartedFrom,
 					"labelled_at":   timeFromMicros(label.At),
-					"current":       i == len(example.Labels)-1,
+					"current":       i == len(example.Labels)-1 && !label.Withdrawn,
 				})
 			}
 		}

@@ -126,7 +126,7 @@ func (s *State) checkPublishedExample(c *Delete, e *Example) *Refused {
 
 	example, _ := queuename.Parse(e.Name)
 	var holders []string
-	if e.Current() != nil {
+	if len(e.Labels) > 0 { // an earlier version has a withdrawn label
 		holders = append(holders, queuename.Answers(example.Dataset, e.Random))
 	}
 	if _, hasVersion := s.Dataset(example.Dataset, example.Version); e.Exported && !hasVersion {

@@ -197,7 +197,9 @@ func (s *State) delete(c *Delete) Event {
 	change := loop.Deleted{Outcomes: len(d.Models) > 0}
 	switch c.Kind {
 	case DeleteDataset:
+		deleted, _ := s.Dataset(c.Name, c.Version)
 		s.removeVersions(d.Datasets)
+		s.releaseUnanswered(&deleted)
 	case DeleteCampaign:
 		s.removeVersions(d.Datasets)
 		s.removeCampaign(c.Name)

@@ -3,7 +3,9 @@ package state
 import (
 	"maps"
 	"slices"
+	"time"
 
+	"hone/api/queuename"
 	"hone/internal/lists"
 )
 
@@ -12,6 +14,9 @@ import (
 
 // UnpublishedAnswers is the field of the error for an expiry that must wait only until the answers are published.
 const UnpublishedAnswers = "answers"
+
+// awaitedLifetime is how long the examples that are out for labelling outlive their version.
+const awaitedLifetime = 30 * 24 * time.Hour
 
 // ExpiredVersions returns the versions whose retention period has ended at a time, in Unix microseconds.
 func (s *State) ExpiredVersions(now int64) (expired []DatasetVersion) {
@@ -49,14 +54,14 @@ func (s *State) checkExpiry(v *DatasetVersion, now int64) *Refused {
 	}
 
 	requested := map[int]bool{} // the positions of the version's examples
-	for _, r := range l.queuedFor(v.Name) {
-		if r.Version == v.Version {
+	for _, r := range l.queuedFor(v.QueuedDataset()) {
+		if v.mayHold(r) {
 			maps.Copy(requested, lists.Set(r.Examples))
 		}
 	}
 
 	for _, random := range []bool{false, true} {
-		answers := s.Answers(v.Name, random)
+		answers := s.Answers(v.QueuedDataset(), random)
 		latest, _ := s.Dataset(answers.Name, 0) // it has all labels that are older than itself
 		mayBeMissing := func(e Answered) bool { return requested[e.Position] && e.Label.At >= latest.At }
 		if slices.ContainsFunc(answers.Examples, mayBeMissing) && !s.ArePublished(&answers) {
@@ -64,6 +69,73 @@ func (s *State) checkExpiry(v *DatasetVersion, now int64) *Refused {
 		}
 	}
 	return nil
+}
+
+// isAwaited reports whether the version has copies of examples that were out for labelling when their own version expired.
+func (v *DatasetVersion) isAwaited() bool {
+	return v.Import != nil && v.Import.AnswersOf != "" && v.Name == queuename.Awaited(v.Import.AnswersOf)
+}
+
+// QueuedDataset returns the dataset whose label queue may ask for the version's examples.
+func (v *DatasetVersion) QueuedDataset() string {
+	if v.isAwaited() {
+		return v.Import.AnswersOf
+	}
+	return v.Name
+}
+
+// mayHold reports whether the version may have the examples of a request of its queue.
+func (v *DatasetVersion) mayHold(r *LabelRequest) bool {
+	if v.isAwaited() {
+		return v.Import.AwaitedOf == 0 || v.Import.AwaitedOf == r.Version
+	}
+	return v.Version == r.Version
+}
+
+// releaseUnanswered follows the deletion of a version. The examples of its queue that have no label, and no files any more,
+// lose their predictions, and no longer count as copied.
+func (s *State) releaseUnanswered(deleted *DatasetVersion) {
+	if deleted.Import == nil || s.version < ExpiringAwaited {
+		return
+	}
+	dataset := deleted.QueuedDataset()
+	l := s.labelling[deleted.Import.Space]
+	requests := l.queuedFor(dataset)
+	if len(requests) == 0 {
+		return
+	}
+
+	l.Examples = slices.Clone(l.Examples)
+	for _, r := range requests {
+		if _, hasOriginals := s.Dataset(dataset, r.Version); hasOriginals {
+			continue
+		}
+		mayHaveCopies := func(v *DatasetVersion) bool { return v.isAwaited() && v.mayHold(r) }
+		hasCopies := slices.ContainsFunc(s.datasets[queuename.Awaited(dataset)], mayHaveCopies)
+		for _, position := range r.Examples {
+			e := &l.Examples[position]
+			hasFiles := e.Published && hasCopies
+			if len(e.Labels) == 0 && !hasFiles {
+				e.Published = false
+				e.Prediction = nil
+			}
+		}
+	}
+	s.labelling[l.Space] = l
+}
+
+// dateAwaited gives the stored versions of awaited examples a retention period. It begins now, so that an upgrade deletes
+// nothing at once.
+func (s *State) dateAwaited() {
+	for _, name := range s.Datasets() {
+		for _, v := range s.datasets[name] {
+			if v.isAwaited() {
+				dated := *v.Import
+				dated.ExpiresAt = s.logTime + awaitedLifetime.Microseconds()
+				s.mutableDataset(DatasetName{v.Name, v.Version}).Import = &dated
+			}
+		}
+	}
 }
 
 // needsVersion reports whether people may be shown the examples of a version for a request. A request for which a job

@@ -76,6 +76,10 @@ func (s *State) importDataset(c *Import) Event {
 	if c.Lifetime > 0 {
 		version.Import.ExpiresAt = s.logTime + c.Lifetime
 	}
+	if c.AwaitedOf != 0 && s.version >= ExpiringAwaited {
+		version.Import.AwaitedOf = c.AwaitedOf
+		version.Import.ExpiresAt = s.logTime + awaitedLifetime.Microseconds()
+	}
 	if c.AnswersOf != "" {
 		s.noteAnswers(c, version)
 	}

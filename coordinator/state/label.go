@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -60,6 +61,8 @@ type RecordLabels struct {
 	// Exported names examples that were handed out for labelling: with AsTasks, as the tasks of a labelling tool.
 	Exported []string `cbor:"8,keyasint,omitempty"`
 	AsTasks  bool     `cbor:"9,keyasint,omitempty"`
+	// Withdrawn names examples whose current label the author takes back, before the answers are recorded.
+	Withdrawn []string `cbor:"10,keyasint,omitempty"`
 }
 
 // ExampleAnswer is an answer for a named example.
@@ -113,6 +116,8 @@ type Label struct {
 	// causes a conflict. AmendedAt is set if a repetition of the answer has added it.
 	StartedFrom string `cbor:"5,keyasint,omitempty"`
 	AmendedAt   int64  `cbor:"6,keyasint,omitempty"`
+	// Withdrawn is set if the author has taken the label back.
+	Withdrawn bool `cbor:"7,keyasint,omitempty"`
 }
 
 // ChangedAt returns the time of the label's last change.
@@ -147,7 +152,7 @@ type LabelRequest struct {
 // Example is an example that a request has named. An erased one is the zero value.
 type Example struct {
 	Name string `cbor:"1,keyasint,omitempty"`
-	// Labels are in log order, so the last one is current.
+	// Labels are in log order, so the last one is current, unless it was withdrawn.
 	Labels []Label `cbor:"2,keyasint,omitempty"`
 	// Random is set if the first request that named the example had drawn it at random.
 	Random bool `cbor:"3,keyasint,omitempty"`
@@ -162,7 +167,7 @@ type Example struct {
 
 // Current returns the example's label, or nil.
 func (e *Example) Current() *Label {
-	if len(e.Labels) == 0 {
+	if len(e.Labels) == 0 || e.Labels[len(e.Labels)-1].Withdrawn {
 		return nil
 	}
 	return &e.Labels[len(e.Labels)-1]
@@ -357,21 +362,43 @@ func (s *State) recordLabels(c *RecordLabels) Event {
 	}
 
 	labelling := s.labelling[c.Space]
+	withdrawn := labelling.withdraw(c)
 	recorded, rejection := labelling.record(c, s.logTime, s.version)
 	if rejection != nil {
 		return *rejection
 	}
 
-	exported := labelling.noteExport(c)
+	changed := withdrawn + recorded + labelling.noteExport(c)
 
 	s.beginWrite()
-	if recorded+exported > 0 {
+	if changed > 0 {
 		s.labelling[c.Space] = labelling
 	}
 	if c.ID != "" {
 		s.keys.add(keyUse{key: key})
 	}
-	return LabelsRecorded{Recorded: recorded, Duplicate: recorded+exported == 0}
+	return LabelsRecorded{Recorded: recorded, Duplicate: changed == 0}
+}
+
+// withdraw marks the labels that the command takes back in l, which is a copy, and returns their number. It ignores an
+// example that was erased or that another author has labelled meanwhile. It compares only the authors that the clients
+// have stated, because a token may have been replaced.
+func (l *Labelling) withdraw(c *RecordLabels) (changed int) {
+	if len(c.Withdrawn) == 0 {
+		return 0
+	}
+
+	l.Examples = slices.Clone(l.Examples)
+	for _, position := range l.positions(c.Withdrawn) {
+		e := &l.Examples[position]
+		label := e.Current()
+		if label != nil && cmp.Or(label.StatedAuthor, label.Author) == cmp.Or(c.StatedAuthor, c.Author) {
+			e.Labels = slices.Clone(e.Labels)
+			e.Current().Withdrawn = true
+			changed++
+		}
+	}
+	return changed
 }
 
 // noteExport marks the command's exported examples in l, whose Examples are a copy, and returns how many have changed.

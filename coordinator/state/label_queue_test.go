@@ -143,6 +143,93 @@ func TestAVersionExpiresOnlyAfterItsRequestsAndItsAnswersC40(t *testing.T) {
 	wantSlice(t, "answers", answeredNames(restored(t, s), false), []string{"a@photos@1", "b@photos@1"})
 }
 
+// keepAwaited exports the examples a and b of a version of photos, which has a prediction for each, and lets it expire.
+func keepAwaited(t *testing.T, s *State, version int) {
+	t.Helper()
+	request := queueLabels(version, "a", "b", "c")
+	request.RequestLabels.Predictions = map[string]Prediction{"a": {Model: "m"}, "b": {Model: "m"}, "c": {Model: "m"}}
+	names := lists.Map([]string{"a", "b"}, request.RequestLabels.Question.exampleName)
+	mustAccept(t, s, request)
+	mustAccept(t, s, Command{RecordLabels: &RecordLabels{Space: "lab", Author: "ann", Exported: names}})
+	passDays(s, 10)
+
+	awaited := s.Awaited("photos", version)
+	c := importOf(awaited.Name, s.LastVersion(awaited.Name), unique("awaited"), len(awaited.Examples))
+	c.Import.Content = awaited.Content()
+	c.Import.AnswersOf = "photos"
+	c.Import.AwaitedOf = version
+	mustAccept(t, s, c)
+	mustAccept(t, s, expire(version, 31))
+}
+
+// expireAwaited deletes a version of awaited examples at a number of days from now.
+func expireAwaited(s *State, version int, days int64) Command {
+	c := deleteVersion("photos.awaited", version)
+	c.Delete.ExpiredAt = s.Time() + days*dayMicros
+	c.Delete.Published = s.PublishedVersions()
+	return c
+}
+
+// keptNames returns the examples that have a copy or a prediction.
+func keptNames(s *State) []string {
+	kept := lists.Filter(s.Labelling("lab").Examples, func(e Example) bool { return e.Published || e.Prediction != nil })
+	return lists.Map(kept, func(e Example) string { return e.Name })
+}
+
+func TestAwaitedExamplesExpireWithTheirPredictionsC40(t *testing.T) {
+	s := withDays(t, 2)
+	mustAccept(t, s, raise(ExpiringAwaited))
+	keepAwaited(t, s, 1)
+	keepAwaited(t, s, 2)
+	s = restored(t, s)
+	wantSlice(t, "kept", keptNames(s), []string{"a@photos@1", "b@photos@1", "a@photos@2", "b@photos@2"})
+	wantRefused(t, s, Invalid, expireAwaited(s, 1, 19))
+
+	// A late answer is published first.
+	mustAccept(t, s, label("", "a@photos@1", nut))
+	wantContains(t, wantRefused(t, s, Conflict, expireAwaited(s, 1, 21)).Error(), "photos.answers lacks")
+	mustAccept(t, s, publishAnswers(s))
+	mustAccept(t, s, expireAwaited(s, 1, 21))
+
+	wantSlice(t, "kept afterwards", keptNames(s), []string{"a@photos@1", "a@photos@2", "b@photos@2"})
+	mustAccept(t, s, label("", "b@photos@1", nut))
+	wantSlice(t, "answers", answeredNames(s, false), []string{"a@photos@1"})
+}
+
+func TestStoredAwaitedExamplesExpireAMonthAfterTheUpgradeC40(t *testing.T) {
+	s := withDays(t, 2)
+	keepAwaited(t, s, 1)
+	keepAwaited(t, s, 2)
+	passDays(s, 400)
+	wantRefused(t, s, Invalid, expireAwaited(s, 1, 0))
+
+	mustAccept(t, s, raise(ExpiringAwaited))
+
+	s = restored(t, s)
+	wantEqual(t, "expired after 29 days", len(s.ExpiredVersions(s.Time()+29*dayMicros)), 0)
+	mustAccept(t, s, expireAwaited(s, 1, 31))
+	mustAccept(t, s, expireAwaited(s, 2, 31))
+	wantEqual(t, "kept examples", len(keptNames(s)), 0)
+}
+
+func TestOnlyItsAuthorWithdrawsALabelC40(t *testing.T) {
+	s := withDays(t, 1)
+	mustAccept(t, s, raise(WithdrawingLabels))
+	answer := label("", "a@photos@1", nut)
+	mustApply[LabelsRecorded](t, s, queueLabels(1, "a"), answer)
+	withdraw := func(author string) (isDuplicate bool) {
+		c := &RecordLabels{Space: "lab", Author: "a new token", StatedAuthor: author, Withdrawn: []string{"a@photos@1", "erased"}}
+		return mustApply[LabelsRecorded](t, s, Command{RecordLabels: c}).Duplicate
+	}
+
+	wantEqual(t, "another author changes nothing", withdraw("eve"), true)
+	wantEqual(t, "the author changes nothing", withdraw(answer.RecordLabels.Author), false)
+	wantEqual(t, "a repetition changes nothing", withdraw(answer.RecordLabels.Author), true)
+
+	wantEqual(t, "answers", len(answeredNames(restored(t, s), false)), 0)
+	wantEqual(t, "the same answer again", mustApply[LabelsRecorded](t, s, label("", "a@photos@1", nut)).Recorded, 1)
+}
+
 func TestAnotherVersionsNewLabelsDoNotDelayAnExpiryC40(t *testing.T) {
 	s := withDays(t, 2)
 	mustApply[LabelsRecorded](t, s, queueLabels(1, "a"), queueLabels(2, "a"), label("", "a@photos@1", nut))

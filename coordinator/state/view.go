@@ -370,4 +370,6 @@ type Imported struct {
 	ExpiresAt int64 `cbor:"5,keyasint,omitempty"`
 	// AnswersOf is as in [Import].
 	AnswersOf string `cbor:"6,keyasint,omitempty"`
+	// AwaitedOf is as in [Import]. It is 0 in the versions that are older than the encoding version ExpiringAwaited.
+	AwaitedOf int `cbor:"7,keyasint,omitempty"`
 }

@@ -32,7 +32,7 @@ type Connection struct {
 
 // Report says what a sync has done, also if it has then failed.
 type Report struct {
-	Recorded, Sent, Deleted int
+	Recorded, Withdrawn, Sent, Deleted int
 	// Skipped counts the open examples whose task a person has skipped.
 	Skipped int
 	// Warnings name what a person should repair.
@@ -53,8 +53,8 @@ func (c *Connection) Check(ctx context.Context) (Report, error) {
 	return s.report, err
 }
 
-// Sync records the project's answers, deletes the tasks that are no longer needed, and sends the open questions. It updates
-// index, which stays valid after an error.
+// Sync records the project's answers, withdraws the deleted ones, deletes the tasks that are no longer needed, and sends the
+// open questions. It updates index, which stays valid after an error.
 func (c *Connection) Sync(ctx context.Context, index *Index) (Report, error) {
 	limited, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()

@@ -27,6 +27,8 @@ type entry struct {
 	Settled string `json:",omitempty"`
 	// IsSubmitted is set if it has an annotation other than a skip.
 	IsSubmitted bool `json:",omitempty"`
+	// HasLostLabel is set if a person has deleted the annotation that is the example's label, until that label is withdrawn.
+	HasLostLabel bool `json:",omitempty"`
 }
 
 // resetUnlessFor empties the index if it is for another project, or if Label Studio's clock has been set back.

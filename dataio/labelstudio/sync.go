@@ -33,6 +33,8 @@ type sync struct {
 	items          map[string]api.LabelledItem
 	// askedAt has the time of the first request for each version of the dataset.
 	askedAt map[int]string
+	// versions has those versions of the dataset that still exist.
+	versions map[int]bool
 
 	// tasks are those of the queue's tasks that this sync has read, by ID.
 	tasks map[int]Task
@@ -57,7 +59,7 @@ func (s *sync) run(ctx context.Context) error {
 	}
 
 	// An erasure comes before all that a person's configuration can prevent.
-	for _, step := range []func(context.Context) error{s.readTasks, s.deleteNeedless, s.collect, s.ask} {
+	for _, step := range []func(context.Context) error{s.readTasks, s.deleteNeedless, s.withdraw, s.collect, s.ask} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -66,7 +68,14 @@ func (s *sync) run(ctx context.Context) error {
 }
 
 func (s *sync) readQueue(ctx context.Context) error {
-	// The examples are read last, so that those of a request which arrives meanwhile do not appear to be erased.
+	// The examples are read last, so that none appears to be erased because its request arrives meanwhile, or to be expired
+	// because it is copied meanwhile.
+	versions, err := s.Hone.DatasetVersions(ctx, s.Dataset)
+	if err != nil && !errors.Is(err, loop.ErrNotFound) { // all versions may have expired
+		return err
+	}
+	s.versions = lists.Set(lists.Map(versions, func(d api.Dataset) int { return d.Version }))
+
 	requests, err := s.Hone.LabelRequests(ctx, s.Space, false /* open */)
 	if err != nil {
 		return err
@@ -118,7 +127,7 @@ func (s *sync) readTasks(ctx context.Context) error {
 	watched := lists.Filter(lists.SortedKeys(s.index.Tasks), func(id int) bool {
 		e := s.index.Tasks[id]
 		_, isRead := s.tasks[id]
-		isUnsettled := e.IsSubmitted && e.Settled == ""
+		isUnsettled := e.HasLostLabel || (e.IsSubmitted && e.Settled == "")
 		return !isRead && (isUnsettled || isOpen[e.Example].Example != "" || s.isNeedless(id, main))
 	})
 	found, err := s.studio.find(ctx, watched)
@@ -146,19 +155,22 @@ func (s *sync) add(tasks []Task) {
 		if s.index.Tasks[t.ID].Settled == t.UpdatedAt {
 			e.Settled = t.UpdatedAt
 		}
+		e.HasLostLabel = s.hasLostLabel(&t)
 		s.index.Tasks[t.ID] = e
 		s.tasks[t.ID] = t
 	}
 }
 
-// isNeedless reports whether a task's example is erased, or whether the task asks for work that another task asks for too, or
-// that was done elsewhere.
+// isNeedless reports whether a task's example is erased or has expired unanswered (C35), or whether the task asks for work
+// that another task asks for too, or that was done elsewhere.
 func (s *sync) isNeedless(id int, main map[string]int) bool {
 	e := s.index.Tasks[id]
 	item, exists := s.items[e.Example]
 	isAnsweredElsewhere := item.At != "" && !strings.HasPrefix(labelling.AuthorOf(item), authorPrefix)
 	isUntouched := !e.IsSubmitted && !s.tasks[id].HasDraft
-	return !exists || (isUntouched && (isAnsweredElsewhere || main[e.Example] != id))
+	example, _ := queuename.Parse(e.Example)
+	isExpired := !s.versions[example.Version] && !item.Kept && !e.IsSubmitted // no answer could be trained on
+	return !exists || isExpired || (isUntouched && (isAnsweredElsewhere || main[e.Example] != id))
 }
 
 // deleteNeedless deletes only tasks that it has just read, since an ID in the index may have become another task's.

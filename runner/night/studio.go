@@ -89,6 +89,7 @@ func (s *session) syncStudio(ctx context.Context) error {
 	}
 	s.warnOfStudio(result.Warnings)
 	s.exchanged.Recorded += result.Recorded
+	s.exchanged.Withdrawn += result.Withdrawn
 	s.exchanged.Sent += result.Sent
 	s.exchanged.Deleted += result.Deleted
 	s.exchanged.Skipped = result.Skipped
@@ -109,6 +110,9 @@ func (s *session) noteExchange() {
 	if done.Recorded+done.Sent+done.Deleted > 0 {
 		s.notef("Label Studio: collected %s, sent %s and deleted %d.",
 			humanize.Count(done.Recorded, "answer"), humanize.Count(done.Sent, "task"), done.Deleted)
+	}
+	if done.Withdrawn > 0 {
+		s.notef("Label Studio: withdrew %s, because people have deleted the annotations.", humanize.Count(done.Withdrawn, "label"))
 	}
 	if done.Skipped > 0 {
 		s.notef("Label Studio: people have skipped %s. Each stays open until its request expires.",

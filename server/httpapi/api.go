@@ -209,8 +209,8 @@ func Register(routes huma.API, o Options) {
 // ExpireVersion deletes an imported version whose retention period has ended.
 func ExpireVersion(ctx context.Context, o Options, name state.DatasetName, now time.Time) error {
 	s := route.NewServer(o)
-	publishAnswers := func() error {
-		_, err := labels.Publish(ctx, s, name.Name)
+	publishAnswers := func(dataset string) error {
+		_, err := labels.Publish(ctx, s, dataset)
 		return err
 	}
 	keepAwaited := func() error { return labels.KeepAwaited(ctx, s, name) }

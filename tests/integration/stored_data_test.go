@@ -242,6 +242,7 @@ func TestAnExportedExampleOutlivesItsVersionC40(t *testing.T) {
 		return await.That(code == cmdutil.ExitNotFound, text)
 	})
 	a.wantExport("notes.awaited", map[string]bool{"ann": true, "bob": true, "eve": false, "zoe": false})
+	a.expect("dataset show notes.awaited", 0, "expires")
 
 	a.erase("bob@notes@1")
 	a.says("label import "+a.saved("late.csv", "example,label\nann@notes@1,good\neve@notes@1,good\n"),

@@ -9,6 +9,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +21,7 @@ import (
 	"hone/dataio/labelstudio"
 	"hone/internal/lists"
 	"hone/report"
+	nightfiles "hone/runner/night/files"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -32,6 +35,8 @@ type connectedQueue struct {
 	studio  *studioProject
 	standIn *studioStandIn
 	version int
+	// importFlags are further flags of hone import.
+	importFlags []string
 }
 
 func newConnectedQueue(t *testing.T, server, name string) *connectedQueue {
@@ -65,7 +70,7 @@ func (q *connectedQueue) ask(count, width int, request api.NewLabelRequest, furt
 		noError(q.T, os.WriteFile(filepath.Join(dir, fmt.Sprint(i, ".png")), content.Bytes(), 0o644))
 		request.Examples = append(request.Examples, fmt.Sprint(i))
 	}
-	q.run("import", dir, "--space", q.Space, "--name", q.Dataset, "--split", "train")
+	q.run(append([]string{"import", dir, "--space", q.Space, "--name", q.Dataset, "--split", "train"}, q.importFlags...)...)
 
 	q.version++
 	request.Name = fmt.Sprint("night-", q.version)
@@ -110,6 +115,24 @@ func (q *connectedQueue) labelInHone(task studioTask, class string) {
 	labels := api.Labels{Author: "reviewer", Overrule: true, Labels: []api.Label{{Example: task.Data["example"], Class: class}}}
 	_, err := q.Hone.RecordLabels(q.Context(), q.Space, labels)
 	noError(q.T, err)
+}
+
+// requireAnswers publishes the answers, and checks their number.
+func (q *connectedQueue) requireAnswers(want int) {
+	q.Helper()
+	published, err := q.Hone.PublishAnswers(q.Context(), q.Dataset)
+	noError(q.T, err)
+	if rows, err := nightfiles.Rows(q.Context(), q.Hone, published.Chosen); err != nil || len(rows) != want {
+		q.Errorf("%s has %d answers, want %d: %v", published.Chosen, len(rows), want, err)
+	}
+}
+
+func (q *connectedQueue) awaitExpiry() {
+	q.Helper()
+	await.For(q.T, "the version to expire", func() error {
+		versions, _ := q.Hone.DatasetVersions(q.Context(), q.Dataset)
+		return await.That(len(versions) == 0, versions)
+	})
 }
 
 func (q *connectedQueue) passDays(days int) {
@@ -238,6 +261,79 @@ func TestTheConnectionToLabelStudioC40(t *testing.T) {
 		}
 		q.requireLabels("b - - - -")
 		q.requireTasks("[2 3 4 5 6]")
+	})
+
+	check("a deleted annotation withdraws its label, and no other", func(q *connectedQueue) {
+		q.ask(5, 16, api.NewLabelRequest{})
+		q.sync()
+		tasks := q.studio.tasks()
+		annotations := lists.Map(tasks[:4], func(task studioTask) int { return q.studio.submit(task, nil, chosenClass("a")) })
+		fromFile := api.Labels{Author: "label-studio:1", Labels: []api.Label{{Example: tasks[4].Data["example"], Class: "b"}}}
+		_, err := q.Hone.RecordLabels(q.Context(), q.Space, fromFile)
+		noError(q.T, err)
+		q.sync()
+		second := q.studio.submit(tasks[1], map[string]any{"completed_by": 2}, chosenClass("b"))
+		q.labelInHone(tasks[2], "b")
+		q.sync()
+		q.requireLabels("a b b a b")
+		q.requireAnswers(5)
+
+		for _, annotation := range []int{annotations[0], second, annotations[2]} {
+			q.studio.deleteAnnotation(annotation)
+		}
+		q.sync()
+		q.requireLabels("- a b a b")
+
+		q.studio.deleteAnnotation(annotations[3])
+		q.index = labelstudio.Index{}
+		q.sync()
+		q.requireLabels("- a b - b")
+		q.requireAnswers(3)
+	})
+
+	check("a withdrawn example can be answered again after its version has expired", func(q *connectedQueue) {
+		q.importFlags = []string{"--expires", "4s"}
+		q.ask(3, 16, api.NewLabelRequest{ExpiresIn: "4s"})
+		q.sync()
+		tasks := q.studio.tasks()
+		wrong := q.studio.submit(tasks[0], nil, chosenClass("a"))
+		q.studio.submit(tasks[1], nil, chosenClass("a"))
+		q.sync()
+		q.awaitExpiry()
+
+		q.studio.deleteAnnotation(wrong)
+		q.sync()
+		q.requireAnswers(1)
+		q.studio.submit(tasks[0], nil, chosenClass("b"))
+		q.sync()
+		q.requireAnswers(2)
+		q.requireTasks("[1 2 3]") // the third photograph is still awaited
+	})
+
+	check("an unanswered task goes with the last copy of its photograph", func(q *connectedQueue) {
+		// A server that has not heard of the tasks keeps no copies, like one on which the copies have expired too.
+		target, _ := url.Parse(q.server)
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.HasSuffix(r.URL.Path, "/labels") {
+				fmt.Fprint(w, "{}")
+				return
+			}
+			httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
+		}))
+		defer proxy.Close()
+		q.importFlags = []string{"--expires", "4s"}
+		q.ask(3, 16, api.NewLabelRequest{ExpiresIn: "4s"})
+		q.Hone = api.New(proxy.URL)
+		q.sync()
+		q.Hone = api.New(q.server)
+		tasks := q.studio.tasks()
+		q.studio.draft(tasks[1], chosenClass("a"))
+		q.studio.submit(tasks[2], nil, chosenClass("a"))
+		q.awaitExpiry()
+
+		q.sync()
+
+		q.requireTasks("[3]")
 	})
 
 	check("another server's queue of the same name leaves the tasks alone", func(q *connectedQueue) {

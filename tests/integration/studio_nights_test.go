@@ -159,7 +159,7 @@ func playDetectorNights(t *testing.T, studio *studioProject) studioTask {
 	accepted := tasks[0].Predictions[0].Result[0]
 	accepted["origin"] = "prediction"
 	studio.submit(tasks[0], nil, accepted)
-	studio.submit(tasks[1], map[string]any{"parent_prediction": max(1, tasks[1].Predictions[0].ID)})
+	emptied := studio.submit(tasks[1], map[string]any{"parent_prediction": max(1, tasks[1].Predictions[0].ID)})
 	drawn := studio.submit(tasks[2], nil, drawnBox("b", ""))
 	studio.submit(tasks[3], map[string]any{"was_cancelled": true})
 	studio.draft(tasks[4], drawnBox("a", ""))
@@ -193,13 +193,17 @@ func playDetectorNights(t *testing.T, studio *studioProject) studioTask {
 
 	studio.update(drawn, drawnBox("a", ""))
 	studio.update(unknown, drawnBox("b", ""))
+	studio.deleteAnnotation(emptied)
 	n.erase(tasks[0])
-	n.night(4)
+	fourth := n.night(4)
 	n.requireOneTaskEach(1)
 	requireOutput(t, string(n.item(tasks[2]).Annotation), `"class":"a"`)
 	requireOutput(t, string(n.item(tasks[len(tasks)-1]).Annotation), `"class":"b"`)
 	if n.item(tasks[0]).Example != "" {
 		t.Error("the example was not erased")
+	}
+	if n.item(tasks[1]).At != "" || fourth.Night.Model.Labels != 2 {
+		t.Errorf("after the deletion of an annotation, the night has trained on %d labels", fourth.Night.Model.Labels)
 	}
 	return tasks[0]
 }

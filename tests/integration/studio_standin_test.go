@@ -111,6 +111,10 @@ func (s *studioStandIn) respond(r *http.Request, body []byte) (status int, respo
 	case route == "DELETE tasks ":
 		s.tasks = slices.DeleteFunc(s.tasks, func(other *studioTask) bool { return other == task })
 		return http.StatusOK, struct{}{}
+	case route == "DELETE annotations ": // the last one
+		task.Annotations = task.Annotations[:len(task.Annotations)-1]
+		task.UpdatedAt = s.now()
+		return http.StatusOK, struct{}{}
 	case route == "POST tasks drafts":
 		task.HasDraft = true
 		return http.StatusCreated, struct{}{}
@@ -285,6 +289,10 @@ func (p *studioProject) submit(task studioTask, fields map[string]any, results .
 
 func (p *studioProject) update(annotation int, results ...map[string]any) {
 	p.call(fmt.Sprintf("PATCH /api/annotations/%d/", annotation), map[string]any{"result": results}, nil)
+}
+
+func (p *studioProject) deleteAnnotation(annotation int) {
+	p.call(fmt.Sprintf("DELETE /api/annotations/%d/", annotation), nil, nil)
 }
 
 func (p *studioProject) draft(task studioTask, results ...map[string]any) {

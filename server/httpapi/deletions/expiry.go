@@ -17,7 +17,7 @@ const expiryReason = "its retention period has ended"
 // keepAwaited copies the examples that are out for labelling.
 func Expire(
 	ctx context.Context, s *route.Server, name state.DatasetName, now time.Time,
-	publishAnswers, keepAwaited func() error,
+	publishAnswers func(dataset string) error, keepAwaited func() error,
 ) error {
 	c := &routes{Server: s}
 	request := &datasetRequest{Name: name.Name}
@@ -25,7 +25,9 @@ func Expire(
 	request.Body.Steer = api.Steer{Author: state.SystemAuthor, Reason: expiryReason}
 
 	var refusal *state.Refused
+	var version state.DatasetVersion
 	c.View(ctx, func(s *state.State) {
+		version, _ = s.Dataset(name.Name, name.Version)
 		_, refusal = s.CheckDelete(&state.Delete{
 			ID:        name.String(),
 			Kind:      state.DeleteDataset,
@@ -39,7 +41,7 @@ func Expire(
 		return *refusal
 	}
 	if refusal != nil {
-		if err := publishAnswers(); err != nil {
+		if err := publishAnswers(version.QueuedDataset()); err != nil {
 			return err
 		}
 	}

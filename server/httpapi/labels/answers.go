@@ -91,7 +91,7 @@ type publication struct {
 	previous   state.DatasetVersion
 	lastNumber int
 	originals  map[int]state.DatasetVersion // the versions of dataset, by number
-	awaited    []state.DatasetVersion       // those of its awaited examples
+	copies     []state.DatasetVersion       // those of the answers, and then those of the awaited examples
 
 	// space describes the scenarios of all samples that were read, and origin is that of their versions.
 	space  *loop.Space
@@ -119,7 +119,7 @@ func (p *publication) run(ctx context.Context) (string, error) {
 		p.previous, _ = s.Dataset(p.answers.Name, 0)
 		p.lastNumber = s.LastVersion(p.answers.Name)
 		isPublished = s.ArePublished(&p.answers)
-		p.awaited = s.DatasetVersions(queuename.Awaited(p.dataset))
+		p.copies = slices.Concat(s.DatasetVersions(p.answers.Name), s.DatasetVersions(queuename.Awaited(p.dataset)))
 
 		p.originals = map[int]state.DatasetVersion{}
 		for _, v := range s.DatasetVersions(p.dataset) {
@@ -164,7 +164,7 @@ func (p *publication) buildRows(ctx context.Context) ([]loop.SampleRow, error) {
 	}
 
 	var shared, added []loop.SampleRow
-	pack := packWriter{store: p.Assets, epoch: p.epoch}
+	pack := route.PackWriter{Store: p.Assets, Epoch: p.epoch}
 	for _, example := range p.answers.Examples {
 		source, exists := sources[example.Name]
 		if !exists { // it was erased while its request was being stored
@@ -198,13 +198,13 @@ func (p *publication) buildRows(ctx context.Context) ([]loop.SampleRow, error) {
 		if err == nil {
 			// Readers separate samples by their keys, which must therefore differ across packs too.
 			key := loop.Name{Domain: p.domain, Round: 1, Index: uint64(example.Position)}.Key()
-			err = pack.add(ctx, added, key, members)
+			err = pack.Add(ctx, added, key, members)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("copy the example %q: %w", example.Name, err)
 		}
 	}
-	if err := pack.flush(ctx, added); err != nil {
+	if err := pack.Flush(ctx, added); err != nil {
 		return nil, err
 	}
 
@@ -227,7 +227,7 @@ func (p *publication) readWithAnswer(ctx context.Context, a loop.Address, label 
 }
 
 // findSources returns a sample for each labelled example, by its queued name: that of the previous version of the
-// answers, or else the original, or else the copy that was kept while the label was awaited.
+// answers, or else the original, or else a copy that was kept while the label was awaited, or before it was withdrawn.
 func (p *publication) findSources(ctx context.Context) (map[string]storedSample, error) {
 	sources := map[string]storedSample{}
 	if p.previous.Import != nil && p.previous.Import.AnswersOf == p.dataset && p.awaitedOf == 0 {
@@ -263,14 +263,14 @@ func (p *publication) findSources(ctx context.Context) (map[string]storedSample,
 			}
 		}
 	}
-	return sources, p.findAwaited(ctx, late, sources)
+	return sources, p.findCopies(ctx, late, sources)
 }
 
-// findAwaited adds the kept copies of some examples to sources, and removes their names from the set.
-func (p *publication) findAwaited(ctx context.Context, names map[string]bool, sources map[string]storedSample) error {
-	for _, version := range slices.Backward(p.awaited) {
+// findCopies adds the kept copies of some examples to sources, and removes their names from the set.
+func (p *publication) findCopies(ctx context.Context, names map[string]bool, sources map[string]storedSample) error {
+	for _, version := range slices.Backward(p.copies) {
 		if len(names) == 0 || version.Import == nil || version.Import.AnswersOf != p.dataset {
-			return nil
+			continue
 		}
 		kept, err := p.readVersion(ctx, &version)
 		if err != nil {
@@ -278,6 +278,7 @@ func (p *publication) findAwaited(ctx context.Context, names map[string]bool, so
 		}
 		for name, sample := range kept {
 			if names[name] {
+				sample.isAnswered = false // its label is not the current one
 				sources[name] = sample
 				delete(names, name)
 			}
@@ -288,7 +289,7 @@ func (p *publication) findAwaited(ctx context.Context, names map[string]bool, so
 
 // readVersion returns the samples of an imported version by their examples' names.
 func (p *publication) readVersion(ctx context.Context, v *state.DatasetVersion) (map[string]storedSample, error) {
-	current, samples, err := importedSamples(ctx, p.Server, v)
+	current, samples, err := route.ImportedSamples(ctx, p.Server, v)
 	if err != nil {
 		return nil, err
 	}
@@ -319,46 +320,11 @@ func (p *publication) readVersion(ctx context.Context, v *state.DatasetVersion) 
 	byName := map[string]storedSample{}
 	p.View(ctx, func(s *state.State) {
 		for _, sample := range samples {
-			name := nameIn(v, &sample)
+			name := route.NameIn(v, &sample)
 			address := addressOf[name]
 			address.Key = s.Forwarded(address.Key)
 			byName[sample.Example] = storedSample{sample, name, address, queuename.IsAnswers(v.Name) && v.Import.AnswersOf != ""}
 		}
 	})
 	return byName, nil
-}
-
-// pageRows is how many imported samples are read at a time.
-const pageRows = 8192
-
-// importedSamples returns the samples of an imported version that are not erased, and the space of their scenarios.
-func importedSamples(
-	ctx context.Context, s *route.Server, v *state.DatasetVersion,
-) (described *loop.Space, all []loop.ImportedSample, _ error) {
-	sequence := s.Node.Sequence()
-	from := loop.Place{Round: v.Selection[0].Round}
-	for {
-		current, page, err := s.Samples.ImportedSamples(ctx, v.Import.Space, v.Name, from, v.Version, pageRows, sequence)
-		if err != nil {
-			return nil, nil, err
-		}
-		if described != nil && described.Version != current.Version {
-			return nil, nil, fmt.Errorf("space %q changed during the request: %w", current.Name, loop.ErrUnavailable)
-		}
-
-		described = current
-		for _, sample := range page {
-			if v.Has(nameIn(v, &sample)) { // an earlier version may have the example with another label
-				all = append(all, sample)
-			}
-			from = loop.Place{Round: sample.Round, Index: sample.Index + 1}
-		}
-		if len(page) < pageRows {
-			return described, all, nil
-		}
-	}
-}
-
-func nameIn(v *state.DatasetVersion, sample *loop.ImportedSample) loop.Name {
-	return loop.Name{Domain: v.Selection[0].Domain, Round: sample.Round, Index: sample.Index}
 }

@@ -180,16 +180,16 @@ func itemOf(example *state.Example, asksForBoxes bool) api.LabelledItem {
 		Kept:       example.Published,
 		Prediction: predictionOf(example, asksForBoxes),
 	}
-	label := example.Current()
-	if label == nil {
-		return item
+	history := example.Labels
+	if label := example.Current(); label != nil {
+		item.Label = labelOf(example.Name, label)
+		item.Author = label.Author
+		item.StatedAuthor = label.StatedAuthor
+		item.At = route.RFC3339(label.At)
+		history = history[:len(history)-1]
 	}
 
-	item.Label = labelOf(example.Name, label)
-	item.Author = label.Author
-	item.StatedAuthor = label.StatedAuthor
-	item.At = route.RFC3339(label.At)
-	for _, earlier := range example.Labels[:len(example.Labels)-1] {
+	for _, earlier := range history {
 		item.Earlier = append(item.Earlier, api.EarlierLabel{
 			Label:        labelOf(example.Name, &earlier),
 			Author:       earlier.Author,
@@ -274,7 +274,7 @@ func (in *recordRequest) Resolve(huma.Context) []error {
 }
 
 func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsRecorded, _ error) {
-	if len(in.Body.Labels)+len(in.Body.Exported) == 0 {
+	if len(in.Body.Labels)+len(in.Body.Exported)+len(in.Body.Withdrawn) == 0 {
 		return out, invalid.Errorf("labels", "there is no label, and no exported example")
 	}
 
@@ -286,6 +286,8 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsR
 		Exported: in.Body.Exported,
 		AsTasks:  in.Body.AsTasks,
 		Restore:  in.Body.Restore,
+
+		Withdrawn: in.Body.Withdrawn,
 	}
 	if in.statedAuthor != command.Author {
 		command.StatedAuthor = in.statedAuthor
