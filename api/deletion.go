@@ -68,10 +68,13 @@ type Deletion struct {
 	Trained     []string `json:"trained_models,omitempty" doc:"For an erasure: the model versions that were, or may have been, trained on the samples"`
 	Evidence    int      `json:"evidence,omitempty" doc:"The evidence objects that counted those model versions and are deleted too. Their rounds cannot be recomputed"`
 	Count       int64    `json:"count" doc:"The sum of dataset versions, samples, rows and labels; see expect"`
-	Purged      bool     `json:"purged" doc:"Whether a garbage collection has completed since"`
+	Purged      bool     `json:"purged" doc:"Whether a garbage collection has completed since. The bytes are gone unless in_snapshots or in_bucket is set"`
 	Unexamined  string   `json:"unexamined,omitempty" doc:"For an erasure by condition: the samples of the space that it could not examine, and what to do about them"`
 	InSnapshots bool     `json:"in_snapshots,omitempty" doc:"In the list of deletions: whether a snapshot in the lake is older than the purge, and so may keep the data"`
 	Unfinished  string   `json:"unfinished,omitempty" doc:"Why the deletion or its purge has not finished, and what to do"`
+
+	InBucket      string    `json:"in_bucket,omitempty" doc:"In the list of deletions: why the lake's bucket may still keep the purged data"`
+	InBucketUntil time.Time `json:"in_bucket_until,omitzero" doc:"With in_bucket: when that ends at the latest. Omitted if Hone cannot tell"`
 }
 
 // DeletionList is the response to GET /v1/deletions.

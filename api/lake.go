@@ -29,6 +29,7 @@ type Collected struct {
 	Kinds    []CollectedKind `json:"kinds"`
 	// Versioned means that deleted objects still use storage.
 	Versioned   bool            `json:"versioned,omitempty" doc:"Whether the lake is a versioned bucket, which keeps deleted objects until a lifecycle rule expires them"`
+	Retention   BucketRetention `json:"bucket_retention,omitzero" doc:"Set if the bucket may keep the deleted objects"`
 	Staged      CollectedStaged `json:"staged"`
 	PinnedBytes int64           `json:"pinned_bytes,omitempty" doc:"The part of the kept bytes that only snapshots in the lake reference"`
 	Deletions   int             `json:"deletions,omitempty" doc:"The deletions that this collection purged. A dry run does not count the parts and packs that purging them would rewrite"`

@@ -48,8 +48,8 @@ type Collection interface {
 	UnusedRanges(
 		ctx context.Context, parts []loop.Part, lastEpoch uint64, includeUnusedPacks bool,
 	) (map[string][]loop.Address, error)
-	// Versioned reports whether deleted objects still use storage.
-	Versioned(ctx context.Context) bool
+	// Retention says how long the store keeps a deleted object.
+	Retention(ctx context.Context) api.BucketRetention
 	// StagingWorkers lists the workers that may have staged data.
 	StagingWorkers(ctx context.Context) ([]string, error)
 	// StagedAt returns when a unit's staging area was last written.
@@ -72,6 +72,11 @@ func (c *Coordinator) CollectGarbage(
 	return t.collect(ctx, options, progress)
 }
 
+// BucketRetention says how long the lake's store keeps what a collection has deleted.
+func (c *Coordinator) BucketRetention(ctx context.Context) api.BucketRetention {
+	return c.options.Collection.Retention(ctx)
+}
+
 // collect deletes the keys of closed epochs that are unreferenced at one sequence after the epoch was closed (C18).
 // Such a key is garbage for ever, since Apply rejects any later command that names it. So collection needs no
 // coordination and no lock, and a deletion that is late, repeated or made by a deposed leader is harmless.
@@ -88,7 +93,8 @@ func (t *term) collect(
 
 	out.DryRun = dryRun
 	out.Epoch = t.node.Epoch()
-	out.Versioned = t.options.Collection.Versioned(ctx)
+	out.Retention = t.options.Collection.Retention(ctx)
+	out.Versioned = out.Retention.Versioned
 
 	// Read the deletions before the epoch closes, so that all objects with their data are of closed epochs.
 	deletions := t.unpurgedDeletions()

@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -39,6 +40,8 @@ type bucket struct {
 	name            string
 	prefix          string // empty, or ends in a slash
 	google          bool   // Google Cloud Storage accepts only MD5 checksums
+	// answeredAsGoogle also recognises Google Cloud Storage behind a private endpoint.
+	answeredAsGoogle atomic.Bool
 
 	// markedAt is when the last write of a leader's mark ended. markMu guards it, and serialises those writes.
 	markMu   sync.Mutex
@@ -116,7 +119,7 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 		Secure:       secure,
 		Region:       region,
 		BucketLookup: bucketLookup(settings.addressing, endpoint, name),
-		Transport:    transport,
+		Transport:    googleDetector{transport, &b.answeredAsGoogle},
 	}
 	b.multipartClient, err = minio.New(endpoint.Host, &options)
 	if err != nil {
@@ -345,12 +348,6 @@ func (b *bucket) requestRange(ctx context.Context, key string, offset, length in
 	content := make([]byte, length)
 	_, err = io.ReadFull(in, content)
 	return content, err
-}
-
-// versioned reports whether bucket versioning is enabled. It returns false if the query fails or is not permitted.
-func (b *bucket) versioned(ctx context.Context) bool {
-	versioning, err := b.client.GetBucketVersioning(ctx, b.name)
-	return err == nil && versioning.Enabled()
 }
 
 func (b *bucket) invalidate(key string) { b.cache.evictIfUnused(key) }

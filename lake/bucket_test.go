@@ -419,19 +419,6 @@ func openAndClaim(t *testing.T, bucketURL string) error {
 	return l.Claim(t.Context(), "one")
 }
 
-func TestVersionedReportsWhetherTheBucketKeepsDeletedObjects(t *testing.T) {
-	bucketURL, _ := laketest.Bucket(t)
-	l := openNode(t, bucketURL)
-
-	before := l.Versioned(t.Context())
-	must(t, bucketOf(l).client.EnableVersioning(t.Context(), bucketOf(l).name))
-	after := l.Versioned(t.Context())
-
-	if before || !after {
-		t.Errorf("got %t before versioning was enabled and %t after, want false and true", before, after)
-	}
-}
-
 // Its objects must not be treated as lost, because an operator may restore the bucket.
 func TestAMissingBucketIsUnavailableUntilItIsRestored(t *testing.T) {
 	bucketURL, storeDir := laketest.Bucket(t)

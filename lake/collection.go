@@ -67,9 +67,6 @@ func (l *Lake) Delete(ctx context.Context, key string) error {
 	return nil
 }
 
-// Versioned reports whether deleted objects still use storage, as in a bucket with versioning enabled.
-func (l *Lake) Versioned(ctx context.Context) bool { return l.store.versioned(ctx) }
-
 // Packs returns the distinct keys of the packs referenced by an address object or by a part of samples, including its
 // void rows. For a delta it also returns the keys of its bases. It verifies the object's digest first, so that
 // corruption cannot hide a reference.

@@ -8,6 +8,7 @@ import (
 	"math"
 	"path/filepath"
 
+	"hone/api"
 	"hone/internal/invalid"
 	"hone/loop"
 )
@@ -30,8 +31,8 @@ type store interface {
 	walk(ctx context.Context, folder string, visit func(path string, file fileInfo) bool) error
 	// remove removes an object; removing a missing object succeeds.
 	remove(ctx context.Context, key string) error
-	// versioned reports whether removed objects keep using storage until they are expired externally.
-	versioned(ctx context.Context) bool
+	// retention is like [Lake.Retention].
+	retention(ctx context.Context) api.BucketRetention
 	// owner returns the ID of the owning cluster, or "" if there is none. claim sets the owner unless there already is
 	// one; setOwner sets it unconditionally.
 	owner(ctx context.Context) (string, error)
@@ -116,7 +117,7 @@ func (l directory) read(ctx context.Context, key string, offset, length int64) (
 // invalidate does nothing, because there is no other copy.
 func (l directory) invalidate(string) {}
 
-func (l directory) versioned(context.Context) bool { return false }
+func (l directory) retention(context.Context) api.BucketRetention { return api.BucketRetention{} }
 
 func (l directory) walk(ctx context.Context, folder string, visit func(path string, file fileInfo) bool) error {
 	return fs.WalkDir(l.root.FS(), folder, func(path string, file fs.DirEntry, err error) error {

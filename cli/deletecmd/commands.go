@@ -13,6 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/spec/usage"
 )
 
@@ -174,8 +175,9 @@ func ListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "deletions",
 		Usage: "list what was deleted or erased, and why",
-		Description: `PURGED says whether a garbage collection has completed since, and whether the lake still keeps a
-deleted dataset or campaign for a file of hone cluster snapshot.
+		Description: `PURGED says whether a garbage collection has removed the bytes. It names the exceptions: a
+deleted dataset or campaign that the lake keeps for a file of hone cluster snapshot, and a
+bucket that keeps deleted objects.
 
 Example:
    hone lake deletions`,
@@ -190,22 +192,12 @@ Example:
 func writeDeletions(w io.Writer, deletions []api.Deletion) {
 	header := []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}
 	cmdutil.WriteList(w, header, deletions, func(d api.Deletion) []string {
-		purged := "no"
-		switch {
-		case d.Unfinished != "":
-			purged = "unfinished"
-		case d.Purged && d.InSnapshots:
-			purged = "except from snapshots"
-		case d.Purged:
-			purged = "yes"
-		}
-
 		number := "-"
 		if d.Number > 0 {
 			number = cmdutil.Digits(d.Number)
 		}
 		return cmdutil.Row(number, humanize.UTC(d.At.Format(time.RFC3339)),
-			d.Kind, d.Name, d.Samples, d.Rows, purged, d.Author, d.Reason)
+			d.Kind, d.Name, d.Samples, d.Rows, describePurge(&d), d.Author, d.Reason)
 	})
 
 	for _, d := range deletions {
@@ -213,4 +205,24 @@ func writeDeletions(w io.Writer, deletions []api.Deletion) {
 			fmt.Fprintf(w, "%q is unfinished: %s.\n", d.Reason, d.Unfinished)
 		}
 	}
+	if d, isKept := lists.First(deletions, func(d api.Deletion) bool { return d.InBucket != "" }); isKept {
+		fmt.Fprintf(w, "The bucket may keep purged data, because %s.\n", d.InBucket)
+	}
+}
+
+// describePurge says "yes" only if the bytes are gone (C35).
+func describePurge(d *api.Deletion) string {
+	switch {
+	case d.Unfinished != "":
+		return "unfinished"
+	case !d.Purged:
+		return "no"
+	case d.InSnapshots:
+		return "except from snapshots"
+	case !d.InBucketUntil.IsZero():
+		return "in the bucket until " + d.InBucketUntil.Format(time.DateOnly)
+	case d.InBucket != "":
+		return "cannot tell"
+	}
+	return "yes"
 }

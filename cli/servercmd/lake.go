@@ -62,6 +62,8 @@ func writeCollected(w io.Writer, out *api.Collected) {
 	if out.Deletions > 0 && out.DryRun {
 		fmt.Fprintf(w, "%s to purge; the parts and packs that this rewrites are counted as kept\n",
 			cmdutil.CountNoun(out.Deletions, "deletion"))
+	} else if out.Deletions > 0 && out.Retention.Cause != "" {
+		fmt.Fprintf(w, "%s purged, except from the bucket\n", cmdutil.CountNoun(out.Deletions, "deletion"))
 	} else if out.Deletions > 0 {
 		fmt.Fprintf(w, "%s purged\n", cmdutil.CountNoun(out.Deletions, "deletion"))
 	}
@@ -73,9 +75,10 @@ func writeCollected(w io.Writer, out *api.Collected) {
 		fmt.Fprintf(w, "the purge of an erasure makes %s of hone cluster snapshot useless: take a new one afterwards\n",
 			cmdutil.CountNoun(out.DroppedSnapshots, "file"))
 	}
-	if out.Versioned {
-		fmt.Fprintln(w,
-			"the bucket is versioned: deleted objects use storage until a lifecycle rule expires them (docs/operations.md has one)")
+	if r := out.Retention; r.Days > 0 {
+		fmt.Fprintf(w, "%s: it may keep deleted objects for up to %d days\n", r.Cause, r.Days)
+	} else if r.Cause != "" {
+		fmt.Fprintf(w, "%s: Hone cannot tell how long it keeps deleted objects\n", r.Cause)
 	}
 	if out.DryRun {
 		fmt.Fprintf(w, "nothing was deleted; as of the server's change number %d, lake epoch %d\n", out.Sequence, out.Epoch)

@@ -233,7 +233,7 @@ func (l *Lake) StagedUnits(_ context.Context, worker string) ([]loop.Unit, error
 }
 
 // Versioned returns false, like a directory-backed lake.
-func (l *Lake) Versioned(context.Context) bool { return false }
+func (l *Lake) Retention(context.Context) api.BucketRetention { return api.BucketRetention{} }
 
 // StagingWorkers lists the workers that have staged files.
 func (l *Lake) StagingWorkers(context.Context) ([]string, error) {

@@ -270,6 +270,8 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 		return out, err
 	}
 
+	retention := c.Coordinator.BucketRetention(ctx)
+
 	out.Deletions = []api.Deletion{}
 	c.View(ctx, func(s *state.State) {
 		all, purged := s.Deletions()
@@ -278,6 +280,9 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 			// A snapshot may still have the data if the deletion is not purged yet, or the snapshot predates the purge.
 			d.InSnapshots = !oldest.IsZero() && all[i].Kind != state.DeleteSeal &&
 				(!d.Purged || oldest.UnixMicro() < all[i].Rewritten)
+			if d.Purged && all[i].Kind != state.DeleteSeal {
+				noteRetention(&d, retention, time.UnixMicro(all[i].Rewritten))
+			}
 			out.Deletions = append(out.Deletions, d)
 		}
 
@@ -289,6 +294,19 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 	})
 
 	return out, nil
+}
+
+// noteRetention adds to a purged deletion whether the bucket may still keep its bytes. The purge has deleted the objects
+// after the time rewritten, so the period gets a further day.
+func noteRetention(d *api.Deletion, r api.BucketRetention, rewritten time.Time) {
+	until := rewritten.AddDate(0, 0, r.Days+1).UTC()
+	switch {
+	case r.Days == 0:
+		d.InBucket = r.Cause
+	case time.Now().Before(until):
+		d.InBucket = r.Cause
+		d.InBucketUntil = until
+	}
 }
 
 type datasetRequest struct {
