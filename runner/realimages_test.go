@@ -67,6 +67,16 @@ func TestImagesAreShownWithTheirLabels(t *testing.T) {
 	}
 }
 
+func TestAnErasedImageLeavesThePagesOfAllExperimentsC35(t *testing.T) {
+	erased := saveTwice(t).Images[0].Digest
+
+	foldertest.Must(t, realimages.Forget(func(image loop.Digest) bool { return image == erased }))
+
+	if shown := realimages.Load("e", "1")[0].Images; len(shown) > 0 { // all have the same content
+		t.Errorf("the page still has %d images", len(shown))
+	}
+}
+
 // saveTwice saves a set of 20 images under two keys.
 func saveTwice(t *testing.T) realimages.Set {
 	t.Helper()

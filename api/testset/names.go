@@ -40,8 +40,11 @@ func ErrorsBeside(images string) (dataset string, isOfImages bool) {
 
 // Is reports whether a name has the form of those that [Images] and [Errors] return.
 func Is(dataset string) bool {
-	return strings.HasSuffix(dataset, imagesSuffix) || strings.HasSuffix(dataset, errorsSuffix)
+	return strings.HasSuffix(dataset, imagesSuffix) || IsErrors(dataset)
 }
+
+// IsErrors reports whether a name has the form of those that [Errors] returns.
+func IsErrors(dataset string) bool { return strings.HasSuffix(dataset, errorsSuffix) }
 
 // IsOf reports whether a dataset is one of a subject's.
 func IsOf(dataset, subject string) bool {

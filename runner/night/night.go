@@ -194,7 +194,7 @@ func tidy(ctx context.Context, s *session, h *plan.History) {
 		isOld = isOld || name == "sorting.json"
 		return !isOld && (name != filepath.Base(s.embeddings().Dir) || s.ws.Nightly.Encoder != "")
 	}
-	err := errors.Join(s.results.Prune(h.Standing), filetree.Prune(s.stateDir, isCurrent))
+	err := errors.Join(s.results.Prune(h.Standing), dropOldDetections(s, h), filetree.Prune(s.stateDir, isCurrent))
 	if s.ws.IsEmbedded() && h.Standing.Last().Number%collectEvery == 0 {
 		_, collectErr := s.ws.Client.Operate(ctx, api.Operate{Collect: &api.Collect{}})
 		err = errors.Join(err, collectErr)

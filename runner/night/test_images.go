@@ -3,6 +3,7 @@ package night
 import (
 	"cmp"
 	"context"
+	"errors"
 	"path/filepath"
 	"slices"
 
@@ -55,12 +56,9 @@ func sendErrors(ctx context.Context, s *session, sender *testimages.Sender, h *p
 			byModel[stored.Model] = stored.Errors
 		}
 	}
-	if err := sender.SendErrors(ctx, byModel); err != nil {
-		return err
-	}
 	own := byModel[night.Model.Name]
 	if own == nil {
-		return nil
+		return sender.SendErrors(ctx, byModel)
 	}
 
 	truth, err := groundtruth.OpenBoxes(s.ws.Script.GroundTruthOf(sender.Set), s.ws.Reading(sender.Set))
@@ -79,7 +77,21 @@ func sendErrors(ctx context.Context, s *session, sender *testimages.Sender, h *p
 		counts := lists.Map(models, func(m *testset.DetectorErrors) int { return m.Wrong[key].Count() })
 		return own.Wrong[key].Count() - slices.Min(counts)
 	})
-	return sender.Send(ctx, examples)
+	if err := sender.Send(ctx, examples); err != nil {
+		return err
+	}
+	return sender.SendErrors(ctx, byModel)
+}
+
+// dropOldDetections deletes the results on earlier editions of the fixed set, which may have had an erased image (C35).
+func dropOldDetections(s *session, h *plan.History) (err error) {
+	for _, n := range h.Standing.Nights {
+		stored := struct{ Edition int }{h.Terms.TestVersion} // a missing file changes nothing
+		if s.results.ReadDetections(n.Day, &stored) != nil || stored.Edition != h.Terms.TestVersion {
+			err = errors.Join(err, s.results.RemoveDetections(n.Day))
+		}
+	}
+	return err
 }
 
 // listErrors returns the mistakes of a detector from a score on. names has the file of each image in {images}.

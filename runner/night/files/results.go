@@ -55,6 +55,11 @@ func (r Results) ReadDetections(day string, detections any) error {
 	return new(project.Project).ReadState(filepath.Join(r.Dir, detectionsDir, day+".json"), detections)
 }
 
+// RemoveDetections deletes what [Results.SaveDetections] has kept, if anything.
+func (r Results) RemoveDetections(day string) error {
+	return os.RemoveAll(filepath.Join(r.Dir, detectionsDir, day+".json"))
+}
+
 // nightFile matches the names of a night's folders, its log, its classes and its detections.
 var nightFile = regexp.MustCompile(`^(?:earlier-\d+-)?(\d{4}-\d\d-\d\d)(?:\.log|\.json|\.partial)?$`)
 

@@ -18,6 +18,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/project"
+	"hone/runner/userdata/realimages"
 )
 
 // cacheFile stores Set.Derived between runs.
@@ -96,7 +97,8 @@ func (s *Set) find(path string) (found []string) {
 	return found
 }
 
-// Refuse returns a conflict if any of the files, which a key or flag has named, is or has an erased example.
+// Refuse returns a conflict if any of the files, which a key or flag has named, is or has an erased example. It also
+// removes such examples from the pages of the project's experiments.
 func Refuse(ctx context.Context, client *api.Client, option string, listFiles func() []string) error {
 	defer activity.Begin("Looking for erased examples")()
 
@@ -105,6 +107,9 @@ func Refuse(ctx context.Context, client *api.Client, option string, listFiles fu
 		return err
 	}
 	defer func() { _ = project.WriteState(cacheFile, s.Derived) }() // there may be no project
+	if err := realimages.Forget(s.HasDigest); err != nil {
+		return err
+	}
 
 	var found []string
 	for _, path := range lists.SortedKeys(lists.Set(listFiles())) {

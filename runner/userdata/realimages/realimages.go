@@ -7,6 +7,7 @@ package realimages
 import (
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"hone/dataio/importing/folder"
 	"hone/dataio/labelled"
 	"hone/dataio/realdata"
+	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
@@ -155,6 +157,26 @@ func Save(experiment, id string, sets []Set) error {
 		return err
 	}
 	return project.WriteState(fileOf(experiment, id), distinct)
+}
+
+// Forget removes the names and labels of erased images from the sets of all experiments (C35).
+func Forget(isErased func(image loop.Digest) bool) (err error) {
+	for _, entry := range filetree.Entries(Dir) {
+		file := filepath.Join(Dir, entry.Name())
+		var sets []Set
+		text, _ := os.ReadFile(file) // no page shows an unreadable file
+		_ = json.Unmarshal(text, &sets)
+
+		removed := 0
+		for i, set := range sets {
+			sets[i].Images = lists.Filter(set.Images, func(m storedImage) bool { return !isErased(m.Digest) })
+			removed += len(set.Images) - len(sets[i].Images)
+		}
+		if removed > 0 {
+			err = errors.Join(err, project.WriteState(file, sets))
+		}
+	}
+	return err
 }
 
 // Load is the [report.RealSets] of the project that contains the working directory.

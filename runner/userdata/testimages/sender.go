@@ -3,7 +3,6 @@ package testimages
 import (
 	"context"
 	"embed"
-	"encoding/json"
 
 	"hone/api"
 	"hone/api/testset"
@@ -77,21 +76,23 @@ func (s *Sender) Send(ctx context.Context, examples []Example) error {
 	return s.store(ctx, dataset, chosen)
 }
 
-// SendErrors stores the errors of some detectors, by model, unless the server has them.
+// SendErrors stores the errors of some detectors, by model, unless the server has them. It sends boxes only for the images
+// that the server has, so call it after [Sender.Send].
 func (s *Sender) SendErrors(ctx context.Context, byModel map[string]*testset.DetectorErrors) error {
 	dataset := testset.Errors(s.Subject, s.EvalSet)
 	isStored, err := s.storedIn(ctx, dataset)
 	if err != nil {
 		return err
 	}
+	images, err := s.storedIn(ctx, testset.Images(s.Subject, s.EvalSet))
+	if err != nil {
+		return err
+	}
 
 	var missing []importing.Prepared
 	for _, model := range lists.SortedKeys(byModel) {
-		// The name keeps equal errors of two models apart. An import of stored content would add no version.
 		load := func() ([]loop.Member, error) {
-			content, err := json.Marshal(byModel[model])
-			name := loop.Member{Ext: "model.txt", Bytes: []byte(model)}
-			return []loop.Member{{Ext: testset.ErrorsMember, Bytes: content}, name}, err
+			return byModel[model].WithBoxesOf(lists.SortedKeys(images)).Members(model)
 		}
 		if !isStored[model] {
 			missing = append(missing, importing.Prepared{Name: model, Load: load})
