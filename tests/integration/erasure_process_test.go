@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"hone/api"
@@ -20,6 +21,7 @@ import (
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/loop/sample"
+	"hone/media/callfiles"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -45,11 +47,23 @@ func (notes) Make(ctx context.Context, w gpuworker.Work, emit func(uint64, []loo
 		if s.Name.Index == 1 && u.Attempt == 0 {
 			text = markerOf(u.Campaign)
 		}
-		if err := emit(s.Name.Index, []loop.Member{{Ext: "txt", Bytes: []byte(text)}}); err != nil {
+		members := []loop.Member{{Ext: "txt", Bytes: []byte(text)}}
+		if strings.HasPrefix(u.Campaign, "calls") {
+			members = append(members, callFilesOf(u, s.Name.Index))
+		}
+		if err := emit(s.Name.Index, members); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// callFilesOf returns the files of a unit's call for one of its samples.
+func callFilesOf(u loop.Unit, index uint64) loop.Member {
+	table := fstest.MapFS{"table.csv": {Data: fmt.Appendf(nil, "rows of %s", u.ID())}}
+	call, _ := callfiles.Pack(table, []string{"table.csv"}, 0, int(u.Count))
+	archive, _ := call.ArchiveOf(0, fmt.Sprint(index))
+	return loop.Member{Ext: callfiles.Member, Bytes: archive}
 }
 
 // quotingGate loads a reference, and quotes the markers that it rejects.

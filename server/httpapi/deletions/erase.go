@@ -36,6 +36,7 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 	// Describe the unexamined samples before the search, so that a sample that is committed meanwhile is either counted
 	// or examined.
 	unexamined := c.unexamined(request.Space)
+	var found *traceSearch
 	d, err := c.deleteTracked(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
 		digests := request.Digests
 		if byCondition {
@@ -45,15 +46,18 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 			}
 		}
 
-		s, err := c.findTraces(ctx, request, command, digests)
+		found, err = c.findTraces(ctx, request, command, digests)
 		if err != nil {
 			return err
 		}
-		if err := c.recordErasure(ctx, &request.Delete, command, s.digests); err != nil {
+		if err := c.recordErasure(ctx, &request.Delete, command, found.digests); err != nil {
 			return err
 		}
-		return s.storeFingerprints(ctx)
+		return found.storeFingerprints(ctx)
 	})
+	if err == nil && !d.DryRun && !d.Repeated {
+		c.storeRemainingErrors(ctx, found.derived.errors)
+	}
 	if unexamined != "" && (errors.Is(err, loop.ErrNotFound) || errors.Is(err, errErased)) {
 		err = loop.NotFound("where", "no samples of space %q match the condition; nothing was erased. %s",
 			request.Space, unexamined)
@@ -70,15 +74,14 @@ func (c *routes) findTraces(
 ) (*traceSearch, error) {
 	// A copy may lead to further ones: a reduced copy to its original, and that to an import under another name.
 	withoutTraces := *command
+	derived := &derivatives{calls: map[loop.Digest]string{}, erasedCalls: map[string]bool{}}
 	for {
 		s := c.newTraceSearch(request, command, digests)
+		s.derived = derived
 		if err := s.addAllTraces(ctx); err != nil {
 			return nil, err
 		}
-		copies, err := s.findAnswered(ctx)
-		if err == nil && len(copies) == 0 {
-			copies, err = s.findCopies(ctx)
-		}
+		copies, err := s.findFurther(ctx)
 		if err != nil || len(copies) == 0 {
 			return s, err
 		}
@@ -86,6 +89,29 @@ func (c *routes) findTraces(
 		*command = withoutTraces
 		digests = slices.Concat(digests, copies)
 	}
+}
+
+// derivatives is what the passes of one erasure learn about the samples that describe erased ones.
+type derivatives struct {
+	// calls has the call of each generated sample that was read, or "". erasedCalls has CAMPAIGN/CALL for each call
+	// whose samples have been found.
+	calls       map[loop.Digest]string
+	erasedCalls map[string]bool
+	// errors are the detectors' errors that are erased because of some of their images.
+	errors []erasedErrors
+}
+
+// findFurther returns samples that must be erased too, because they copy or describe a wanted one (C35). Each kind of
+// such samples has one entry here.
+func (s *traceSearch) findFurther(ctx context.Context) ([]loop.Digest, error) {
+	kinds := []func(context.Context) ([]loop.Digest, error){s.findAnswered, s.findCopies, s.findCalls, s.findErrors}
+	for _, find := range kinds {
+		found, err := find(ctx)
+		if err != nil || len(found) > 0 {
+			return found, err
+		}
+	}
+	return nil, nil
 }
 
 // unexamined describes the samples of a space that a condition cannot select, because they have no row.
@@ -140,6 +166,9 @@ type traceSearch struct {
 	importedInto map[loop.Digest][]string
 	// sharedImages has the digests of the images that stay, because other examples have them too.
 	sharedImages map[loop.Digest]bool
+	// generated has the generated samples whose bytes exist.
+	generated []occurrence
+	derived   *derivatives
 }
 
 func (c *routes) newTraceSearch(request *api.Erase, command *state.Delete, digests []loop.Digest) *traceSearch {
@@ -254,6 +283,7 @@ func (s *traceSearch) withdrawCommitted(committed []loop.KeptSample) map[compone
 		key := component{sample.Campaign, name.Domain, name.Round, name.Component}
 		committedIndices[key] = append(committedIndices[key], name.Index)
 		if !sample.Imported {
+			s.addGenerated(sample.Digest, sample.Campaign, name, s.locations[sample.Digest])
 			command.Withdraw.Samples = append(command.Withdraw.Samples,
 				state.NewRevokedSample(&sample))
 		} else {
@@ -355,6 +385,13 @@ func (s *traceSearch) namesSampleCondition(table loop.PartKind) string {
 type storedSample struct {
 	Digest loop.Digest
 	loop.Address
+	Campaign         string
+	Round, Component int
+	Index            uint64
+}
+
+func (s storedSample) name() loop.Name {
+	return loop.Name{Round: s.Round, Component: s.Component, Index: s.Index}
 }
 
 // addTableTraces adds the bytes that a space's tables locate, and then the rows that refer to the samples.
@@ -385,6 +422,7 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 					s.present[row.Digest] = true
 					command.Kept = append(command.Kept, row.Key)
 					command.Bytes += uint64(row.Length)
+					s.addGenerated(row.Digest, row.Campaign, row.name(), row.Address)
 				}
 			})
 		}
@@ -467,6 +505,8 @@ func (s *traceSearch) addVersionTraces(
 		rows = append(rows, o.row)
 		if v.Import != nil {
 			s.imported[o.digest] = true
+		} else {
+			s.addGenerated(o.digest, o.campaign, o.name, o.address)
 		}
 		if v.Protected() {
 			s.command.Withdraw.Imported = append(s.command.Withdraw.Imported,

@@ -3,7 +3,7 @@
 -- name: addresses(schema, table, condition)
 -- Where the bytes of the matching samples or verdicts are stored.
 -- example: table = verdicts
-SELECT DISTINCT digest, pack AS key, "offset", _length
+SELECT DISTINCT digest, pack AS key, "offset", _length, campaign, round, coalesce(component, 0) AS component, "index"
 FROM "$schema"."$table"
 WHERE {condition}
 ORDER BY ALL

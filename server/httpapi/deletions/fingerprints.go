@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"hone/api/erasure"
+	"hone/api/testset"
 	"hone/coordinator/deletionlog"
 	"hone/coordinator/state"
 	"hone/internal/lists"
@@ -32,7 +34,7 @@ func (s *traceSearch) storeFingerprints(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if len(members) == 0 {
+		if len(members) == 0 || slices.ContainsFunc(datasets, testset.IsErrors) { // no folder has a detector's errors
 			continue
 		}
 		for _, dataset := range datasets {
