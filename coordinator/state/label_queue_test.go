@@ -143,6 +143,17 @@ func TestAVersionExpiresOnlyAfterItsRequestsAndItsAnswersC40(t *testing.T) {
 	wantSlice(t, "answers", answeredNames(restored(t, s), false), []string{"a@photos@1", "b@photos@1"})
 }
 
+// inOpenEpoch moves the objects of an import of answers to the epoch that the last deletion has opened.
+func inOpenEpoch(s *State, c Command) Command {
+	epoch := int(s.Epoch())
+	rows := int(c.Import.Manifest.Rows)
+	c.Import.Samples = []loop.Object{object("parts", epoch, unique("part"), rows)}
+	c.Import.Manifest = object("manifests", epoch, unique("manifest"), rows)
+	c.Import.Addresses = object("manifests", epoch, unique("addresses"), rows)
+	c.Import.Packs = nil
+	return c
+}
+
 // keepAwaited exports the examples a and b of a version of photos, which has a prediction for each, and lets it expire.
 func keepAwaited(t *testing.T, s *State, version int) {
 	t.Helper()
@@ -158,7 +169,7 @@ func keepAwaited(t *testing.T, s *State, version int) {
 	c.Import.Content = awaited.Content()
 	c.Import.AnswersOf = "photos"
 	c.Import.AwaitedOf = version
-	mustAccept(t, s, c)
+	mustAccept(t, s, inOpenEpoch(s, c))
 	mustAccept(t, s, expire(version, 31))
 }
 
@@ -188,7 +199,7 @@ func TestAwaitedExamplesExpireWithTheirPredictionsC40(t *testing.T) {
 	// A late answer is published first.
 	mustAccept(t, s, label("", "a@photos@1", nut))
 	wantContains(t, wantRefused(t, s, Conflict, expireAwaited(s, 1, 21)).Error(), "photos.answers lacks")
-	mustAccept(t, s, publishAnswers(s))
+	mustAccept(t, s, inOpenEpoch(s, publishAnswers(s)))
 	mustAccept(t, s, expireAwaited(s, 1, 21))
 
 	wantSlice(t, "kept afterwards", keptNames(s), []string{"a@photos@1", "a@photos@2", "b@photos@2"})
