@@ -312,7 +312,7 @@ func TestTheConnectionToLabelStudioC40(t *testing.T) {
 
 	check("an unanswered task goes with the last copy of its photograph", func(q *connectedQueue) {
 		// A server that has not heard of the tasks keeps no copies, like one on which the copies have expired too.
-		target, _ := url.Parse(q.server)
+		target := &url.URL{Scheme: "http", Host: strings.TrimPrefix(q.server, "http://")}
 		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasSuffix(r.URL.Path, "/labels") {
 				fmt.Fprint(w, "{}")
