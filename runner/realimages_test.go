@@ -11,6 +11,7 @@ import (
 	"hone/dataio/groundtruth"
 	"hone/dataio/labelled"
 	"hone/dataio/realdata"
+	"hone/loop"
 	"hone/media/annotation"
 	"hone/runner/project/foldertest"
 	"hone/runner/userdata/realimages"
