@@ -11,6 +11,7 @@ import (
 	"hone/dataio/groundtruth"
 	"hone/dataio/labelled"
 	"hone/dataio/realdata"
+	"hone/loop"
 	"hone/media/annotation"
 	"hone/runner/project/foldertest"
 	"hone/runner/userdata/realimages"
@@ -64,6 +65,16 @@ func TestImagesAreShownWithTheirLabels(t *testing.T) {
 				t.Errorf("%s, %s: got the width %d, %q and %v", format, set.Title, got.Width, got.Class, got.Objects)
 			}
 		}
+	}
+}
+
+func TestAnErasedImageLeavesThePagesOfAllExperimentsC35(t *testing.T) {
+	erased := saveTwice(t).Images[0].Digest
+
+	foldertest.Must(t, realimages.Forget(func(image loop.Digest) bool { return image == erased }))
+
+	if shown := realimages.Load("e", "1")[0].Images; len(shown) > 0 { // all have the same content
+		t.Errorf("the page still has %d images", len(shown))
 	}
 }
 

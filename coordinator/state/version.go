@@ -68,6 +68,10 @@ const (
 
 	// PrivateRealData adds HideSpace, PutSpace.PrivateTo, and the Owner and Visibility of an import of assets.
 	PrivateRealData = 14
+	// ExpiringAwaited gives the versions of awaited examples a retention period, and adds Imported.AwaitedOf.
+	ExpiringAwaited = 14
+	// WithdrawingLabels adds RecordLabels.Withdrawn and Label.Withdrawn.
+	WithdrawingLabels = 14
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -113,6 +117,8 @@ func (c *Command) RequiredVersion() int {
 		c.PutSpace != nil && c.PutSpace.PrivateTo != "",
 		importsAssets && (c.ChangeAssets.Import.Owner != "" || c.ChangeAssets.Import.Visibility != ""):
 		return PrivateRealData
+	case c.RecordLabels != nil && len(c.RecordLabels.Withdrawn) > 0:
+		return WithdrawingLabels
 	}
 	return MinimumVersion
 }
@@ -146,6 +152,9 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 
 	if s.version < Experiments {
 		s.migrateExperiments()
+	}
+	if s.version < ExpiringAwaited && c.To >= ExpiringAwaited {
+		s.dateAwaited()
 	}
 
 	// The ledger of monthly spending begins with version Budgeting.
