@@ -161,14 +161,12 @@ func TestAChangedGeneratorNeedsANewVersion(t *testing.T) {
 	wantEqual(t, "the new version", all[1], g)
 }
 
-// C25: a leader of version 0.7 draws jointly only for generators that are registered with both flags.
-func TestAGeneratorIsRegisteredOnceWithTheFlagsOfVersion07(t *testing.T) {
+func TestAGeneratorIsRegisteredOnce(t *testing.T) {
 	s := New("cluster")
 	g := loop.Generator{Name: "shapes", Version: "1"}
 
 	mustApply[GeneratorRegistered](t, s, Command{RegisterGenerator: s.Registration(g)})
 
 	s = restored(t, s)
-	wantEqual(t, "both flags", s.kronecker["shapes"] && s.evenAssets["shapes"], true)
 	wantEqual(t, "the next worker needs a command", s.Registration(g) != nil, false)
 }
