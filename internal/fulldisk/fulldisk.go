@@ -1,4 +1,5 @@
-// Package fulldisk recognises a full disk where no error value reports it: after a child process, and in messages.
+// Package fulldisk says how much room a disk has for queued samples. It also recognises a full disk where no error
+// value reports it: after a child process, and in messages.
 package fulldisk
 
 import (
@@ -39,6 +40,9 @@ func probe(dir string) error {
 	_, err = file.Write(make([]byte, probeBytes))
 	return errors.Join(err, file.Close())
 }
+
+// Is reports whether an error is that of a full disk or an exceeded disk quota.
+func Is(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // IsNamedIn reports whether a message has the system's words for a full disk or an exceeded disk quota.
 func IsNamedIn(message string) bool {

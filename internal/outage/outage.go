@@ -2,7 +2,10 @@
 // callers would take as final.
 package outage
 
-import "errors"
+import (
+	"errors"
+	"strings"
+)
 
 // Error is the failure of a request to the object store that may succeed later.
 type Error struct {
@@ -11,11 +14,16 @@ type Error struct {
 	Err   error
 }
 
+const prefix = "the object store ("
+
 func (e *Error) Error() string {
-	return "the object store (" + e.Store + ") is unavailable: " + e.Err.Error()
+	return prefix + e.Store + ") is unavailable: " + e.Err.Error()
 }
 
 func (e *Error) Unwrap() error { return e.Err }
 
 // As returns the first [Error] in err's tree, if there is one.
 func As(err error) (*Error, bool) { return errors.AsType[*Error](err) }
+
+// IsNamedIn reports whether a message has the text of an [Error].
+func IsNamedIn(message string) bool { return strings.Contains(message, prefix) }
