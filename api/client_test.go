@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -259,6 +260,7 @@ func TestProblemFrom(t *testing.T) {
 		{loop.ErrNotFound, 404, "not found"},
 		{fmt.Errorf("op: %w", loop.ErrUnavailable), 503, "retry"},
 		{fmt.Errorf("waiting: %w", context.Canceled), 503, "retry"},
+		{fmt.Errorf("write: %w", syscall.ENOSPC), 503, "the server's disk is full"},
 		{errors.New("disk /dev/sda1 is gone"), 500, "the server failed"},
 		{fmt.Errorf("op: %w", NewProblem(413, "large")), 413, "large"},
 	} {

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"net/http"
 	"strings"
-	"syscall"
 	"time"
 
 	"hone/internal/errcode"
+	"hone/internal/fulldisk"
 	"hone/internal/invalid"
 	"hone/internal/outage"
 	"hone/loop"
@@ -87,8 +87,8 @@ func NewProblem(status int, detail string, mistakes ...Mistake) *Problem {
 }
 
 // ProblemFrom converts err to a Problem. A *Problem is returned unchanged. loop.ErrNotFound becomes 404,
-// loop.ErrConflict 409, loop.ErrUnavailable and cancellation 503, and any other *loop.Error 422. Everything else
-// becomes 500, without the cause, which belongs in the server's log.
+// loop.ErrConflict 409, loop.ErrUnavailable, cancellation and a full disk 503, and any other *loop.Error 422.
+// Everything else becomes 500, without the cause, which belongs in the server's log.
 func ProblemFrom(err error) *Problem {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return p
@@ -114,8 +114,9 @@ func ProblemFrom(err error) *Problem {
 		return p
 	case isLoopErr:
 		status = http.StatusUnprocessableEntity
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return NewProblem(status, "the server's disk is full: delete a dataset and run hone lake gc, or free other space")
+	case fulldisk.Is(err):
+		return NewProblem(http.StatusServiceUnavailable,
+			"the server's disk is full: delete a dataset and run hone lake gc, or free other space")
 	default:
 		return NewProblem(status, "the server failed; its log says why")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/replica"
+	"hone/internal/fulldisk"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -21,7 +22,8 @@ func (c *Server) Problem(ctx context.Context, err error) error {
 	mistakes, ok := errors.AsType[spec.Errors](err)
 	if !ok {
 		p := api.ProblemFrom(err)
-		if p.Status == http.StatusInternalServerError {
+		needsSpace := fulldisk.Is(err) && fulldisk.IsNamedIn(err.Error()) // unlike staging that empties itself
+		if p.Status == http.StatusInternalServerError || needsSpace {
 			c.Logger.ErrorContext(ctx, "a request failed", "error", err)
 			if id := RequestID(ctx); id != "" {
 				p = api.NewProblem(p.Status, p.Detail+" (request ID "+id+")")
