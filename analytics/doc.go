@@ -98,6 +98,7 @@
 // once it has applied the changes that replace the ones it missed. If a rebuild does
 // not help, the view stalls: it retries with exponential backoff and logs each failure.
 // Every read that needs newer rows then fails with a [StalledError], and [View.Failure] reports the cause.
+// On a full disk the view stalls in the same way, but keeps its file.
 //
 // After a purge, the view replaces all its files, because they keep the bytes of deleted
 // rows (C35). It deletes the copies at once, and builds _next.duckdb in the background.

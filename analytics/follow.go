@@ -325,6 +325,9 @@ const lockPollTimeout = time.Minute
 // rebuild has not helped. An error is fatal if the DuckDB instance or its file is no longer usable. handleFailure
 // returns an error to make the caller back off before the retry.
 func (f *follower) handleFailure(ctx context.Context, err error, changes []loop.Change) error {
+	if isDiskFull(err, f.path) {
+		return f.keepFile(err)
+	}
 	position := f.store.sequence
 
 	// Any change of the batch may be the cause. advance retries them one at a time.
@@ -355,6 +358,15 @@ func (f *follower) handleFailure(ctx context.Context, err error, changes []loop.
 	f.failedAt = position
 	f.failures = 0
 	return f.rebuild(ctx, err)
+}
+
+// keepFile handles a failure on a full disk, and returns it. The file is intact up to its last commit, and a new one
+// would need more space. But DuckDB must open the file again after a fatal error, such as a failed checkpoint.
+func (f *follower) keepFile(err error) error {
+	if isFatal(err) {
+		_ = f.close() // its checkpoint fails too, and the WAL stays
+	}
+	return err
 }
 
 // rebuild replaces the file with an empty one.

@@ -22,6 +22,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/filelock"
+	"hone/internal/fulldisk"
 	"hone/internal/invalid"
 	"hone/internal/sqlfile"
 	"hone/loop"
@@ -70,7 +71,7 @@ func (s *store) completeSequence() uint64 {
 var errDamaged = errors.New("the file is of another release or cluster, or is damaged")
 
 // openStore opens or creates the file. A file that fails to open, or has another format or cluster, is recreated, since
-// it holds only derived data; rebuildReason is then set.
+// it holds only derived data; rebuildReason is then set. A full disk is no reason for that.
 func openStore(ctx context.Context, path, settings, cluster string) (s *store, rebuildReason error, err error) {
 	// A damaged file may make DuckDB crash the process. The marker survives the crash, and the next
 	// start discards the file.
@@ -87,7 +88,7 @@ func openStore(ctx context.Context, path, settings, cluster string) (s *store, r
 	}
 
 	s, err = tryOpen(ctx, path, settings, cluster)
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && (errors.Is(err, errDamaged) || !isDiskFull(err, path)) {
 		rebuildReason = err
 		if err := removeFile(path); err != nil {
 			return nil, rebuildReason, err
@@ -280,6 +281,12 @@ func isFatal(err error) bool {
 	default:
 		return false
 	}
+}
+
+// isDiskFull reports whether a failure of the database at a path may be due to a full disk. DuckDB's errors have only
+// text, which does not always name the cause.
+func isDiskFull(err error, path string) bool {
+	return fulldisk.IsNamedIn(err.Error()) || fulldisk.Check(filepath.Dir(path)) != nil
 }
 
 // checkDir rejects a directory name that a DSN cannot carry: text after one of these characters would be parsed as

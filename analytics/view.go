@@ -120,7 +120,7 @@ type View struct {
 	copyErr      error
 	copyFailedAt time.Time
 
-	interrupt func() // interrupts the wait for changes
+	interrupt func(error) // interrupts the wait for changes, after a reader's fatal error
 	// waiting counts the readers that wait for a sequence; waiterAdded is signalled when a reader starts to wait.
 	waiting     int
 	waiterAdded chan struct{}
@@ -167,7 +167,7 @@ func New(o Options) (*View, error) {
 		o:                 o,
 		opened:            make(chan struct{}),
 		advanced:          make(chan struct{}),
-		interrupt:         func() {},
+		interrupt:         func(error) {},
 		pageSize:          1 << 19,
 		preaggregateRatio: 4,
 		hungAfter:         time.Minute,
@@ -323,7 +323,7 @@ var errReadFatal = errors.New("a read hit a fatal error in the view")
 var errRewriteEnded = errors.New("the rewrite has ended")
 
 // advance runs one step of the follower. Two events interrupt it:
-//   - A reader hits a fatal error. The file is then rebuilt: emptied, and filled again while readers wait.
+//   - A reader hits a fatal error. Unless the disk is full, the file is emptied, and filled again while readers wait.
 //   - A rewrite ends. A rewrite builds the replacement of a tainted file while that file still serves readers.
 func (v *View) advance(ctx context.Context, delay time.Duration) error {
 	// If a rewrite has replaced the file, return so that Run publishes its sequence.
@@ -340,7 +340,7 @@ func (v *View) advance(ctx context.Context, delay time.Duration) error {
 	}
 
 	v.mu.Lock()
-	v.interrupt = func() { cancel(errReadFatal) }
+	v.interrupt = func(err error) { cancel(fmt.Errorf("%w: %w", errReadFatal, err)) }
 	v.mu.Unlock()
 
 	if delay > 0 {
@@ -348,11 +348,15 @@ func (v *View) advance(ctx context.Context, delay time.Duration) error {
 	}
 
 	err := v.follower.advance(stepCtx)
-	if ctx.Err() == nil && errors.Is(context.Cause(stepCtx), errReadFatal) && v.follower.store != nil {
-		v.publish(0, errReadFatal)
-		return v.follower.rebuild(ctx, errReadFatal)
+	cause := context.Cause(stepCtx)
+	if ctx.Err() == nil && errors.Is(cause, errReadFatal) && v.follower.store != nil {
+		v.publish(0, cause)
+		if isDiskFull(cause, v.follower.path) {
+			return v.follower.keepFile(cause)
+		}
+		return v.follower.rebuild(ctx, cause)
 	}
-	if errors.Is(context.Cause(stepCtx), errRewriteEnded) {
+	if errors.Is(cause, errRewriteEnded) {
 		return nil
 	}
 	return err

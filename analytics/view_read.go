@@ -123,7 +123,7 @@ func (v *View) snapshot(
 
 	if isFatal(err) {
 		v.mu.Lock()
-		v.interrupt()
+		v.interrupt(err)
 		v.mu.Unlock()
 	}
 	return 0, fmt.Errorf("analytics: %w", err)
