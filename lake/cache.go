@@ -3,13 +3,12 @@ package lake
 import (
 	linked "container/list"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
+	"hone/internal/fulldisk"
 	"hone/loop"
 )
 
@@ -109,7 +108,19 @@ func (c *cache) shrink() {
 	if time.Since(c.diskFullAt) > diskFullBackoff {
 		c.limit = c.configuredLimit
 	}
-	for element := c.lru.Back(); element != nil && c.bytes > c.limit; {
+	c.evictOldest(func() bool { return c.bytes <= c.limit })
+}
+
+// evictUntil evicts entries until a condition holds, or none is unused.
+func (c *cache) evictUntil(isEnough func() bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.evictOldest(isEnough)
+}
+
+// evictOldest is evictUntil for a caller that holds mu.
+func (c *cache) evictOldest(isEnough func() bool) {
+	for element := c.lru.Back(); element != nil && !isEnough(); {
 		oldest := element.Value.(*cacheEntry)
 		element = element.Prev()
 		if oldest.users == 0 {
@@ -140,7 +151,7 @@ type evictingDisk struct {
 
 // checkFull shrinks the cache if err says that the disk or a quota is full, and returns err.
 func (d evictingDisk) checkFull(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if fulldisk.Is(err) {
 		d.cache.onDiskFull()
 	}
 	return err
@@ -205,6 +216,9 @@ func (c *cache) setSize(entry *cacheEntry, size int64) {
 	c.bytes += size - entry.size
 	entry.size = size
 	c.shrink()
+
+	// The cache leaves as much room as it takes, because the Raft log and the SQL database share its disk.
+	c.evictOldest(func() bool { return c.bytes <= c.lake.room.space().Spare() })
 }
 
 // lock acquires the entry's lock, or fails when ctx ends.

@@ -49,6 +49,9 @@
 // which a worker that shares the directory fills and renames. Files that workers or importers send through the leader
 // go to [Lake.Stage], and stay in the leader's local directory even if the objects are in a bucket.
 //
+// The local staging areas are bounded by the free disk, and keep room for the packs of their samples (room.go). An
+// upload that does not fit is rejected, and its sender retries.
+//
 // Staged bytes are neither trusted nor assumed to last. A presigned URL can overwrite its object until it expires, so
 // the gates hash what they read and pack those bytes; an upload is never copied to a final key. A worker keeps a unit
 // until it has received the verdict, and stages it again if the bytes are lost (C9). If the worker is lost as well, the

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hone/internal/fulldisk"
 	"hone/loop/sample"
 )
 
@@ -62,6 +63,7 @@ type Lake struct {
 	// checksums maps the Key of a verified manifest or address object to its CRC-32: see verify.
 	checksums sync.Map
 	health    health
+	room      stagingRoom
 }
 
 // staleDraftAge is the age at which a draft is presumed left by a dead process. It only has to exceed the time needed
@@ -114,6 +116,7 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 	}
 	l.store = directory{l} // replaced below if there is a bucket
 	l.location = dir
+	l.room.space = func() fulldisk.Space { return fulldisk.SpaceOf(dir) }
 	l.dirs = &directories{disk: l.disk, durable: map[string]bool{}, syncStates: map[string]*syncState{}}
 	l.session = strconv.FormatInt(int64(os.Getpid()), 36) + "-" + strconv.FormatInt(time.Now().UnixNano(), 36)
 

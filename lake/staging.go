@@ -54,7 +54,8 @@ func stagedPath(worker, unitID, name string) (workerDir, unitDir, path string, e
 }
 
 // Stage durably and atomically writes a file to a unit's staging area, replacing any file of the same name, and returns
-// its size. It rejects more than Options.StageLimit bytes.
+// its size. It rejects more than Options.StageLimit bytes. If the disk has no room for the file and its pack, the error
+// matches syscall.ENOSPC (C19). A reader with the method Len is then not read at all.
 func (l *Lake) Stage(ctx context.Context, worker, unitID, name string, r io.Reader) (int64, error) {
 	workerDir, unitDir, path, err := stagedPath(worker, unitID, name)
 	if err != nil {
@@ -68,13 +69,21 @@ func (l *Lake) Stage(ctx context.Context, worker, unitID, name string, r io.Read
 }
 
 // stage writes r to a draft, which is a temporary file, and then renames that to path.
-func (l *Lake) stage(ctx context.Context, workerDir, unitDir, path string, r io.Reader) (int64, error) {
+func (l *Lake) stage(ctx context.Context, workerDir, unitDir, path string, r io.Reader) (size int64, err error) {
 	d, err := l.draft(ctx)
 	if err != nil {
 		return 0, err
 	}
-	d.sum = nil                                                              // the gates hash the samples
-	if _, err := io.Copy(d, io.LimitReader(r, l.stageLimit+1)); err != nil { // one byte more reveals an excess
+	d.sum = nil // the gates hash the samples
+
+	w := &reservedWriter{draft: d, target: path}
+	defer func() { l.releaseRoom(w.reserved, size) }()
+
+	err = w.reserve(min(announcedSize(r), l.stageLimit))
+	if err == nil {
+		_, err = io.Copy(w, io.LimitReader(r, l.stageLimit+1)) // one byte more reveals an excess
+	}
+	if err != nil {
 		d.discard()
 		return 0, err
 	}
@@ -154,6 +163,7 @@ func (l *Lake) Sweep(_ context.Context, worker, unitID string) error {
 	if err := l.disk.removeAll(path); err != nil {
 		return fmt.Errorf("lake: sweep %s: %w", path, err)
 	}
+	l.room.swept.Store(true)
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"hone/internal/fulldisk"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/sample"
@@ -53,8 +54,12 @@ func (l *Lake) UploadTarget(
 		target.URL, err = b.presign(ctx, path, size)
 	} else {
 		target.Dir = l.dir
-		target.Draft = loop.UploadDraftPrefix + rand.Text()
-		err = l.createDraft(workerDir, unitDir, target.Draft)
+		target.Draft = loop.UploadDraftPrefix + rand.Text() + "-" + strconv.FormatInt(size, 10) // see uploadDraftSize
+		err = l.reserveRoom(ctx, path, size)
+		if err == nil {
+			err = l.createDraft(workerDir, unitDir, target.Draft)
+			l.releaseRoom(size, fulldisk.Copies*size)
+		}
 	}
 
 	if err != nil {

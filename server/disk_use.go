@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/fulldisk"
 	"hone/lake"
 )
 
@@ -124,4 +125,10 @@ func folderUse(kind, folder string) api.DiskUse {
 		return nil
 	})
 	return use
+}
+
+// FreeSpace returns the available and total bytes of a directory's file system, or zeros if they are unknown.
+func FreeSpace(dir string) (free, capacity int64) {
+	space := fulldisk.SpaceOf(dir)
+	return space.Free, space.Capacity
 }

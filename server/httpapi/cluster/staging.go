@@ -29,11 +29,14 @@ type stageRequest struct {
 	Unit   string `path:"unit" example:"loop.3-t2-0-100-50"`
 	Name   string `path:"name" example:"samples.tar"`
 	body   io.Reader
+	// size is the length of the body, or 0 if that is unknown.
+	size int
 }
 
 // Resolve keeps the body for stage.
 func (s *stageRequest) Resolve(ctx huma.Context) []error {
 	s.body = ctx.BodyReader()
+	s.size, _ = strconv.Atoi(ctx.Header("Content-Length")) // a chunked body has none
 	return nil
 }
 
@@ -142,7 +145,7 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 		}
 	}
 
-	body := &uploadBody{in: in.body, heartbeat: func() { c.Coordinator.Brings(in.Worker) }}
+	body := &uploadBody{in: in.body, size: in.size, heartbeat: func() { c.Coordinator.Brings(in.Worker) }}
 	n, err := c.Staging.Stage(ctx, in.Worker, in.Unit, in.Name, body)
 	body.heartbeat() // the worker still has to report the delivery
 
@@ -163,6 +166,7 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 // uploadBody wraps an upload's body. It records a read error, and sends the leader a heartbeat while bytes arrive.
 type uploadBody struct {
 	in            io.Reader
+	size          int
 	readErr       error
 	heartbeat     func()
 	lastHeartbeat time.Time
@@ -170,6 +174,9 @@ type uploadBody struct {
 
 // heartbeatInterval is well below the shortest time that a lease can have left, so that none expires during an upload.
 const heartbeatInterval = 10 * time.Second
+
+// Len returns the announced size, so that the lake can reject an upload before it is read.
+func (s *uploadBody) Len() int { return s.size }
 
 func (s *uploadBody) Read(p []byte) (int, error) {
 	if time.Since(s.lastHeartbeat) >= heartbeatInterval {
