@@ -16,6 +16,7 @@ import (
 	"hone/api"
 	"hone/api/leadersocket"
 	"hone/gpuworker/wire"
+	"hone/internal/fulldisk"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -81,6 +82,9 @@ type AgentOptions struct {
 	// servers who leads, and disconnects only if another node does. It must exceed the hub's BeatEvery. Default
 	// 1.2 s.
 	Silence time.Duration
+
+	// diskSpace replaces the space of the disk of Dir, in tests.
+	diskSpace func() fulldisk.Space
 }
 
 // Stage uploads a unit's bundle to the worker's staging area and returns once it is durable there. It may be
@@ -123,6 +127,8 @@ type Agent struct {
 	paces         loop.Paces
 	lastUnitTime  time.Duration
 	prefetchTimer *time.Timer
+	// sizes predicts the size of units (room.go).
+	sizes unitSizes
 	// draining reports that the agent is stopping, and accepts no more units.
 	draining bool
 	// abandoned counts the generator calls that ignored their cancellation and have not returned yet.
@@ -383,6 +389,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	a.wg.Go(a.stayConnected)
 	a.wg.Go(a.renewSlowLeases)
+	a.wg.Go(a.watchDisk)
 	if a.o.Cards != nil {
 		a.wg.Go(a.watchGPUs)
 	}

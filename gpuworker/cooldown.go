@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"hone/internal/fulldisk"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -20,7 +21,12 @@ type cooldown struct {
 	parked int
 }
 
-// failUnit returns a unit that could not be made, and starts its generator's backoff.
+// isGeneratorFailure reports whether the error of a unit is a sign of a broken generator. A full disk is none (C19).
+func isGeneratorFailure(err error) bool {
+	return !errors.Is(err, errUnitReturned) && !fulldisk.IsNamedIn(err.Error())
+}
+
+// failUnit returns a unit that could not be made, and starts its generator's backoff if that is at fault.
 func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
 	if a.runCtx.Err() != nil { // the agent has abandoned its work
 		return
@@ -32,14 +38,15 @@ func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
 	}
 
 	a.mu.Lock()
-	if errors.Is(err, errUnitReturned) { // not the generator's fault
+	if errors.Is(err, errUnitReturned) {
 		a.returnUnit(u)
 		a.mu.Unlock()
 		return
 	}
 
 	state := a.cooldowns[g.Describe().Name]
-	if now := time.Now(); now.After(state.until) { // units that fail together count once
+	now := time.Now()
+	if isGeneratorFailure(err) && now.After(state.until) { // units that fail together count once
 		state.until = now.Add(state.backoff.Next())
 	}
 	state.downUntil = downUntil

@@ -179,6 +179,10 @@ func (a *Agent) shouldRetryStaging(l *link, spooled *spooledUnit, err error, bac
 		return false
 	}
 
+	// The leader's disk may never have room for this bundle, so the lake must not be ruled out for long.
+	spooled.mustUseLeader = false
+	a.breaker.hasten()
+
 	a.o.Logger.Warn("staging failed; retrying", "unit", spooled.delivery.Unit.ID(), "error", err)
 	return a.backOff(backoff)
 }

@@ -41,6 +41,13 @@ type CardWatcher interface {
 	Cards(session string, cards []loop.Card)
 }
 
+// DiskWatcher is a [Dispatcher] that follows the disks of workers.
+type DiskWatcher interface {
+	// Disk reports whether the session's worker waits for room on its disk, and the size of the largest unit that it
+	// wants, or 0 for any size. It does not block.
+	Disk(session string, isFull bool, maxUnitBytes uint64)
+}
+
 // UsageKeeper is a [Receiver] that follows generators' use of outside services. Its methods do not block.
 type UsageKeeper interface {
 	// Used reports the usage of a unit that will not be delivered. A call of Fail follows.

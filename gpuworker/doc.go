@@ -57,6 +57,9 @@
 // A sample above the size limit fails alone. But a generator whose first three samples are all too large fails its
 // unit at once, and the leader pauses the campaign.
 //
+// The spool is bounded by the free disk (room.go). A worker without room requests no units, and tells the leader, which
+// also sizes the worker's units for its disk.
+//
 // A protocol violation (garbage, an oversized or out-of-order frame, excess credits, another worker's staging
 // area, returning a unit that the worker does not have) gets an error frame and closes that connection only. A
 // worker that reconnects before its old connection is known to be dead replaces it, identified by a secret in

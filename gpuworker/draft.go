@@ -31,6 +31,8 @@ type draft struct {
 	outOfOrder      map[uint64]pendingSample
 	outOfOrderBytes int64 // size of those of outOfOrder that are in memory
 	size            int64 // bytes written to file
+	// madeBytes is the size of the made samples, of which there are made, including one that could not be written.
+	madeBytes, made int64
 	// failed is how many of the samples the generator could not make.
 	failed int
 	// lastEmit is when the latest sample was emitted.
@@ -123,6 +125,8 @@ func (d *draft) add(index uint64, members []loop.Member, failure string) (err er
 		if err != nil {
 			return fmt.Errorf("sample %s: %w", name.Key(), err)
 		}
+		d.made++
+		d.madeBytes += int64(len(sample.bytes))
 	}
 
 	if index > next {
@@ -189,6 +193,13 @@ func (d *draft) emitted() (samples int, lastEmit time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.rows) + len(d.outOfOrder), d.lastEmit
+}
+
+// sampleBytes returns the mean size of the samples so far, or 0 if there is none.
+func (d *draft) sampleBytes() int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.madeBytes / max(d.made, 1)
 }
 
 // close rejects all further samples; emit returns cause from now on.

@@ -12,6 +12,8 @@ import (
 type job struct {
 	phase     phase
 	generator string
+	// hasRoom is set once the unit has claimed its room on the disk.
+	hasRoom bool
 	// The remaining fields are set once the generator has the unit. cancel works whether or not the unit has begun.
 	cancel context.CancelCauseFunc
 	draft  *draft
@@ -30,8 +32,9 @@ const (
 	spooling               // finished, and being written to the spool
 )
 
-// errUnitReturned gives up a unit without a failure, as when it would not finish before the worker must exit.
-var errUnitReturned = errors.New("the worker stops")
+// errUnitReturned gives up a unit without a failure, as when it would not finish before the worker must exit, or the
+// disk has no room for it yet.
+var errUnitReturned = errors.New("the worker returns the unit")
 
 // start hands a unit to its generator, or queues it for a slot. The caller holds the lock.
 func (a *Agent) start(t task) {
@@ -135,7 +138,11 @@ func (a *Agent) prefetchCount() int {
 func (a *Agent) freeCapacity() int {
 	// Count the jobs by phase, except those that wait for a failed generator: they must not block other generators.
 	var count [spooling + 1]int
+	unitsThatFit := a.unitsThatFit()
 	for _, j := range a.busy {
+		if !j.hasRoom && j.phase != postponed {
+			unitsThatFit--
+		}
 		if j.phase == spooling || !a.isDown(j) {
 			count[j.phase]++
 		}
@@ -150,5 +157,5 @@ func (a *Agent) freeCapacity() int {
 	// There is room for one unit per slot, plus the prefetch. Units that a program has pipelined beyond the slots do
 	// not use any. The capacity of tasks is the limit at which accept rejects a lease.
 	occupied := count[waiting] + min(count[making], a.o.Slots)
-	return min(a.o.Slots+a.prefetchCount()-occupied, cap(a.tasks)-len(a.busy))
+	return min(a.o.Slots+a.prefetchCount()-occupied, cap(a.tasks)-len(a.busy), unitsThatFit)
 }

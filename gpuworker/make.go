@@ -63,7 +63,7 @@ func (a *Agent) serve(t task) {
 		if cause, ok := errors.AsType[invalidUnitsError](err); ok {
 			a.withdrawInvalid(t.unit, cause)
 			err = errUnitReturned
-		} else {
+		} else if isGeneratorFailure(err) {
 			t.expander.health.unitFailed()
 		}
 		a.failUnit(t.unit, t.generator, err)
@@ -95,10 +95,16 @@ func (a *Agent) serve(t task) {
 
 // makeUnit has the generator make a unit.
 func (a *Agent) makeUnit(t task, timer *unitTimer) (*draft, error) {
+	if err := a.claimRoom(t.unit); err != nil {
+		return nil, err
+	}
+
 	d, err := a.spool.draft(t.unit)
 	if err != nil {
 		return nil, fmt.Errorf("draft: %w", err)
 	}
+	defer a.learnSize(d)
+
 	if err := a.generate(t, d, timer); err != nil {
 		d.discard()
 		return nil, err

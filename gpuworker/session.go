@@ -156,6 +156,7 @@ func (s *session) handshake(request context.Context) error {
 		MaxInline: s.hub.o.Small,
 		Cluster:   s.hub.o.Cluster,
 		Direct:    s.hub.o.Uploads != nil,
+		Disk:      true,
 	}})
 	return nil
 }
@@ -219,6 +220,11 @@ func (s *session) handle(f *wire.Frame) error {
 		return s.handleMeters(f.Meters)
 	case f.GPUs != nil:
 		return s.handleGPUs(f.GPUs)
+	case f.Disk != nil:
+		if watcher, ok := s.hub.o.Dispatcher.(DiskWatcher); ok {
+			watcher.Disk(s.id, f.Disk.Full, f.Disk.MaxUnitBytes)
+		}
+		return nil
 	case f.Drain != nil:
 		return s.forwardCredits(revokeCredits)
 	}

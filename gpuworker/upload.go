@@ -80,6 +80,16 @@ func (b *uploadBreaker) trip(began, now time.Time) time.Duration {
 	return b.backoff
 }
 
+// hasten shortens the backoff to its minimum.
+func (b *uploadBreaker) hasten() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.backoff > firstRetry {
+		b.backoff = firstRetry
+		b.nextProbe = b.lastFailure.Add(firstRetry)
+	}
+}
+
 // reset records that the gates have read an upload.
 func (b *uploadBreaker) reset(began time.Time) {
 	b.mu.Lock()

@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
+	"hone/internal/fulldisk"
 	"hone/internal/humanize"
 	"hone/internal/wait"
 	"hone/loop"
@@ -97,11 +97,8 @@ func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
 		e.element = c.idle.PushBack(e)
 	}
 
-	var disk syscall.Statfs_t
-	if syscall.Statfs(dir, &disk) == nil {
-		// Use at most 80 % of the free space, because finished units need space too.
-		c.budget = min(budget, c.used+int64(float64(disk.Bavail)*float64(disk.Bsize)*0.8))
-	}
+	// Use at most 80 % of the spare space, because finished units need space too.
+	c.budget = min(budget, max(0, c.used+fulldisk.SpaceOf(dir).Spare())/5*4)
 	return c, c.evict()
 }
 

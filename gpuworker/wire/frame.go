@@ -53,6 +53,8 @@ type Frame struct {
 	// Meters are readings that no delivery carries. A meter is the cumulative counter of what the worker's process has
 	// spent on a campaign.
 	Meters []loop.Meter `cbor:"19,keyasint,omitempty"`
+	// Disk is sent when it changes, and only if the hub's greeting asks for it.
+	Disk *Disk `cbor:"20,keyasint,omitempty"`
 
 	// From the hub:
 	Welcome    *Greeting   `cbor:"2,keyasint,omitempty"`
@@ -136,6 +138,16 @@ type Greeting struct {
 	Cluster string `cbor:"2,keyasint,omitempty"`
 	// Direct offers uploads directly into the lake.
 	Direct bool `cbor:"5,keyasint,omitempty"`
+	// Disk asks for frames of that type, which a hub of the previous release would reject.
+	Disk bool `cbor:"7,keyasint,omitempty"`
+}
+
+// Disk is the state of the disk of a worker's spool. A connection begins with the zero value.
+type Disk struct {
+	// Full means that the worker is idle, and requests no unit until the disk has room.
+	Full bool `cbor:"1,keyasint,omitempty"`
+	// MaxUnitBytes limits the size of the worker's units, unless it is 0.
+	MaxUnitBytes uint64 `cbor:"2,keyasint,omitempty"`
 }
 
 // Upload requests a Target for a bundle of Size bytes. Without a size, it is the heartbeat of an upload in progress.
@@ -315,7 +327,7 @@ func Decode(b []byte) (Frame, error) {
 	present := []bool{
 		// From the worker:
 		f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
-		f.GPUs != nil, f.Upload != nil, f.Waiting != nil, f.Meters != nil,
+		f.GPUs != nil, f.Upload != nil, f.Waiting != nil, f.Meters != nil, f.Disk != nil,
 		// From the hub:
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
 		f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Target != nil, f.Error != nil,
