@@ -6,6 +6,8 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/fulldisk"
+	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/decide"
 )
@@ -66,6 +68,11 @@ func (c *Coordinator) Cards(session string, cards []loop.Card) {
 	c.ifLeading(func(l *leader.Leader, s *state.State, now time.Time) { l.RecordGPUs(s, session, cards, now) })
 }
 
+// Disk passes the state of a worker's disk to the leader.
+func (c *Coordinator) Disk(session string, isFull bool, maxUnitBytes uint64) {
+	c.ifLeading(func(l *leader.Leader, _ *state.State, _ time.Time) { l.RecordDisk(session, isFull, maxUnitBytes) })
+}
+
 // Brings tells the leader that a worker is uploading a unit, which may take long.
 func (c *Coordinator) Brings(worker string) {
 	c.ifLeading(func(l *leader.Leader, _ *state.State, now time.Time) { l.Uploading(worker, now) })
@@ -74,7 +81,15 @@ func (c *Coordinator) Brings(worker string) {
 // Unstaged tells the leader why the bytes of a unit could not be stored. The worker keeps the
 // unit and sends them again.
 func (c *Coordinator) Unstaged(worker string, unit loop.Unit, cause error) {
-	c.ifLeading(func(l *leader.Leader, s *state.State, now time.Time) { l.StagingFailed(s, worker, unit, cause, now) })
+	t, err := c.currentTerm()
+	if err != nil {
+		return
+	}
+
+	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.StagingFailed(s, worker, unit, cause, now) })
+	if fulldisk.Is(cause) {
+		wait.Signal(t.stagingFull)
+	}
 }
 
 // Incompatibility explains why, going by the connected workers' declarations, a campaign's generator cannot serve it.

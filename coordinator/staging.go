@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
+	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/internal/wait"
@@ -144,6 +145,42 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 		timer.Reset(sweepInterval)
 	}
 	return context.Cause(ctx)
+}
+
+// abandonedAfter is the age from which a staged unit that no worker will deliver may be removed to make room.
+// fullSweepInterval is the minimum time between two searches for such units.
+const (
+	abandonedAfter    = time.Minute
+	fullSweepInterval = 15 * time.Second
+)
+
+// sweepWhenFull removes abandoned units when staging has no room (C19). Those of a preempted worker would otherwise
+// stay until other workers have made them again, whose uploads need that room.
+func (t *term) sweepWhenFull(ctx context.Context) error {
+	for wait.For(ctx, t.stagingFull) {
+		staged, _ := t.listStaged(ctx) // the bucket may be absent; the next rejected upload retries
+		for _, s := range staged {
+			if !s.uploaded && t.isAbandoned(ctx, s) {
+				t.sweepUnit(ctx, s)
+			}
+		}
+		wait.Sleep(ctx, fullSweepInterval)
+	}
+	return context.Cause(ctx)
+}
+
+// isAbandoned reports whether neither a worker nor the gates need a staged unit. A worker that returns stages its units
+// again (C9).
+func (t *term) isAbandoned(ctx context.Context, s stagedUnit) bool {
+	isAwaited := false
+	t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { isAwaited = l.Awaits(s.worker, s.unit) })
+	isThisUnit := func(d loop.Delivery) bool { return d.Worker == s.worker && d.Unit == s.unit }
+	if isAwaited || slices.ContainsFunc(t.inbox.deliveries(), isThisUnit) {
+		return false
+	}
+
+	stagedAt, err := t.options.Collection.StagedAt(ctx, s.worker, s.unit.ID())
+	return err == nil && time.Since(stagedAt) >= abandonedAfter
 }
 
 // listStaged lists the staged units of all workers, except those of imports, which belong to no round.

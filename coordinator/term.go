@@ -41,6 +41,8 @@ type term struct {
 	reserveNeeded, workAvailable, timerChanged chan struct{}
 	// holdsChanged is signalled when changes to worker holds must be replicated.
 	holdsChanged chan struct{}
+	// stagingFull is signalled when an upload has found no room.
+	stagingFull chan struct{}
 	// withdrawalNeeded is signalled when samples that a held gate machine passed may have to be withdrawn, and
 	// withdrawalSlot is a semaphore that allows one withdrawal at a time.
 	withdrawalNeeded, withdrawalSlot chan struct{}
@@ -106,6 +108,7 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		operations:       operations.New(ctx),
 		withdrawalNeeded: make(chan struct{}, 1),
 		withdrawalSlot:   make(chan struct{}, 1),
+		stagingFull:      make(chan struct{}, 1),
 		partsLock:        make(chan struct{}, 1),
 		leader: leader.New(leader.Options{
 			Schedule:        c.options.Schedule,
@@ -141,6 +144,9 @@ func (t *term) run() error {
 	// The other jobs depend on optional components.
 	if t.options.Uploads != nil && t.options.Collection != nil {
 		start(t.sweepPeriodically)
+	}
+	if t.options.Collection != nil {
+		start(t.sweepWhenFull)
 	}
 	if t.options.Marks != nil {
 		start(t.keepMark)

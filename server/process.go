@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/replica"
+	"hone/coordinator/schedule"
 	"hone/coordinator/webhook"
 	"hone/gate"
 	"hone/gate/gatepool"
@@ -198,6 +199,7 @@ func (p *process) serve(
 		Staging:        store,
 		Uploads:        store,
 		StagingLimit:   o.StagingLimit,
+		Schedule:       schedule.Options{MaxUnitBytes: uint64(store.MaxUnitBytes())},
 		DigestRows:     o.DigestRows,
 		Collection:     store,
 		Merger:         store,

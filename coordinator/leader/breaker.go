@@ -7,6 +7,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/fault"
+	"hone/internal/fulldisk"
 	"hone/loop"
 )
 
@@ -56,6 +57,8 @@ type breaker struct {
 	// probeStarted is when the outstanding probe was sent, and nextProbe when another may be. A probe is a delivery
 	// that tests whether the gates have recovered.
 	probeStarted, nextProbe time.Time
+	// storageFailed means that the latest failure was a full disk or an absent bucket.
+	storageFailed bool
 }
 
 func (b *breaker) isOpen() bool     { return !b.openUntil.IsZero() }
@@ -85,6 +88,8 @@ func (l *Leader) recordUnjudged(
 		l.breakers[campaign] = b
 	}
 
+	b.storageFailed = isStorageFailure(cause.Error())
+
 	// A redelivery of a kept unit counts as another failure only after the breaker has tripped.
 	isRedelivery := sess != nil && !sess.kept[u].IsZero()
 	if !isRedelivery || b.hasTripped() {
@@ -113,13 +118,15 @@ func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, timeouts
 	if sess == nil {
 		return false
 	}
+
+	// While the storage fails, no unit is the cause, and other work could not be stored either (C19).
 	if since, known := sess.kept[u]; known {
 		// If other units cannot be judged either, this unit is not the cause.
 		keptTooLong := now.Sub(since) >= timeouts.KeepTimeout
-		return keptTooLong && b.consecutiveFailures < aboutToTrip
+		return keptTooLong && b.consecutiveFailures < aboutToTrip && !b.storageFailed
 	}
 
-	if len(sess.kept) >= MaxKept(sess.worker.Slots) {
+	if len(sess.kept) >= MaxKept(sess.worker.Slots) && !b.storageFailed {
 		// The worker keeps too many. But while the breaker is half-open the gates are being probed, so wait for the
 		// result.
 		halfOpen := b.hasTripped() && !b.isOpen()
@@ -136,10 +143,17 @@ func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, timeouts
 // StagingFailed records that a unit's bytes could not be staged, and why. Its worker keeps the unit and uploads it
 // again.
 func (l *Leader) StagingFailed(s *state.State, worker string, u loop.Unit, cause error, now time.Time) {
-	if sess := l.workers[worker]; sess != nil {
-		l.schedule.Uploading(worker, now)
-		l.recordUnjudged(s, sess, u, cause, now)
+	sess := l.workers[worker]
+	if sess == nil {
+		return
 	}
+
+	l.schedule.Uploading(worker, now)
+	if fulldisk.Is(cause) { // the gates make room, so the breaker must not keep deliveries from them
+		sess.disk.stagingFullUntil = now.Add(stagingFullTTL)
+		return
+	}
+	l.recordUnjudged(s, sess, u, cause, now)
 }
 
 // resetBreaker closes a campaign's breaker after a delivery was judged.

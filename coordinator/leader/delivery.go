@@ -14,7 +14,7 @@ import (
 //	ending        kept by its worker  its charge is  its open indices are
 //	Committed     no                  forgotten      offered to other workers
 //	Rejected      no                  forgotten      retried on another worker
-//	DeliveryLost  no                  remembered     requeued for any worker
+//	DeliveryLost  no                  remembered     requeued for any worker, unless it was a direct upload
 //	InDoubt       yes                 remembered     left with the worker, if possible (see requeue)
 //
 // A remembered charge is not made again for a redelivery (meter.go). breaker.go has two more endings like InDoubt.
@@ -55,6 +55,7 @@ func (l *Leader) Staged(s *state.State, d *Delivery, now time.Time) {
 	if sess := l.sessions[d.Session]; sess != nil {
 		if _, wasLeased := sess.leased[d.Unit]; wasLeased { // not a redelivery
 			sess.loading += min(d.Loading, maxUnitMillis)
+			l.endStagingWait(sess)
 		}
 		delete(sess.leased, d.Unit)
 		sess.judging[d.Unit] = true
@@ -140,7 +141,11 @@ func (l *Leader) DeliveryLost(s *state.State, d *Delivery, now time.Time) loop.S
 	l.dropRedeliveryState(d)
 	l.dequeue(s, d)
 	l.ProbeInconclusive(d.Unit.Campaign) // tells the circuit breaker nothing about the gates
-	l.requeue(s, d.Unit, noWorker, now)
+	keeper := noWorker
+	if d.Direct { // the worker sends it again, through the leader
+		keeper = d.Worker
+	}
+	l.requeue(s, d.Unit, keeper, now)
 	status := s.ClassifyUnit(d.Unit)
 	if status.Fresh > 0 && !fault.Planted("answer committed instead of again") {
 		return loop.Standing{Again: true}

@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/discard"
 	"hone/internal/fault"
+	"hone/internal/fulldisk"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/space"
@@ -35,6 +36,12 @@ func (l *Leader) Fail(
 
 	l.logLine("unit failed", "worker", sess.worker.Name, "unit", u.ID(), "problem", problem)
 	l.recordFailure(u, problem, now)
+	if fulldisk.IsNamedIn(problem) { // which says nothing about the generator or the samples (C19)
+		delete(sess.leased, u)
+		l.schedule.LackedRoom(u, sess.worker.Name, now)
+		return nil, true
+	}
+
 	isDiscarded := strings.Contains(problem, discard.FilesChanged)
 	if !isDiscarded {
 		l.extendFailureStreak(sess, u.Campaign, now)

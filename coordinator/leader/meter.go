@@ -119,6 +119,7 @@ func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
 		}
 	}
 
+	l.expireStagingWaits(now)
 	l.halfOpenBreakers(s, now)
 	l.logDeadlines(s, now)
 	return readings

@@ -23,6 +23,8 @@ type Obstacles struct {
 	StepError string
 	// RateLimit says why its generator waits for an outside service.
 	RateLimit string
+	// FullDisk names a full disk, if all workers with its generator wait for one.
+	FullDisk string
 	// Staging is its use of staging space.
 	Staging Staging
 	// BudgetExhausted: its budget is exhausted.
@@ -50,6 +52,7 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 		Problem:         lastFailure.problem,
 		HasWorker:       l.hasWorkerFor(campaign.Generator),
 		MissingGate:     l.missingGate(s, name),
+		FullDisk:        l.fullDiskOf(campaign.Generator),
 		Staging:         l.Staging(name),
 		// Waiting for a gate to load is no failure. Fresh counts the unit's indices that are still open.
 		Retrying: !lastFailure.loading && s.ClassifyUnit(lastFailure.unit).Fresh > 0,

@@ -53,6 +53,7 @@ type session struct {
 	hasVerdict bool
 	// loading is how many milliseconds its generators have taken to load.
 	loading int64
+	disk    diskWait
 }
 
 // absence is a disconnected worker and the time until which it keeps its leases.
@@ -264,6 +265,8 @@ type Worker struct {
 	// GPUs may be empty. LacksMemoryFor lists the generators for which it has too little memory.
 	GPUs           []loop.Card
 	LacksMemoryFor []string
+	// FullDisk names the full disk for which it waits, if any.
+	FullDisk string
 	// Health is its worst status over all generators, empty if it is healthy, and HealthReason the evidence for it.
 	// HealthSince is when it got that status, and Until when an automatically held worker is put on probation.
 	Health, HealthReason string
@@ -319,6 +322,7 @@ func (s *session) describe(w *Worker) {
 		Rejected:    s.rejected,
 		Loading:     s.loading,
 		GPUs:        s.gpus,
+		FullDisk:    s.fullDisk(),
 		throughput:  s.throughput,
 	}
 

@@ -187,6 +187,8 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind
 	case idle < slowUnits*unitTime: // too early to tell, for a generator this slow
 	case obstacles.RateLimit != "" && idle >= rateLimitTimeout:
 		return "rate_limit", noProgress + ", because a service limits the rate of its generator: " + obstacles.RateLimit
+	case obstacles.FullDisk != "" && idle >= unitFailureTimeout:
+		return "units", noProgress + ", and " + obstacles.FullDisk
 	case failing || (!units.lastFailure.IsZero() && idle >= idleLimit):
 		return "units", noProgress + "; the last failure: " + obstacles.Problem
 	case idle >= idleLimit:

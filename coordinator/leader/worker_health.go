@@ -352,7 +352,8 @@ func (l *Leader) leaseLimit(sess *session) int {
 	// uploading. Other workers, if there are any, can take the work meanwhile.
 	uploading := len(l.sessions) > 1 && len(sess.leased) >= max(sess.initialRequest, sess.worker.Slots+1)
 	awaitsFirstVerdicts := sess.isUnproven() && (l.awaitsVerdict(sess) || uploading)
-	if awaitsFirstVerdicts || sess.steered.Blocks(sess.worker.Process) {
+	awaitsStaging := !sess.disk.stagingFullUntil.IsZero()
+	if awaitsFirstVerdicts || awaitsStaging || sess.steered.Blocks(sess.worker.Process) {
 		return 0
 	}
 

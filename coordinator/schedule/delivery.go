@@ -105,6 +105,26 @@ const minSplit = 8
 // retried after a delay, on another worker if there is one. From the second failure on it is split in half, because it
 // may be too large for its timeout or contain a poison sample. A unit that the worker does not hold is unaffected.
 func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
+	s.fail(u, name, now, s.retrySpans)
+}
+
+// LackedRoom is like [Schedule.Failed], for a unit that did not fit on the worker's disk. The unit is split at once.
+// The worker's further units are at most half as large, until a delivery shows the size of the campaign's samples.
+func (s *Schedule) LackedRoom(u loop.Unit, name string, now time.Time) {
+	w := s.workers[name]
+	c := s.campaigns[u.Campaign]
+	if w != nil && c != nil {
+		c.sampleBytes = max(c.sampleBytes, s.unitBytesFor(w)/uint64(max(1, u.Count/2)))
+	}
+
+	s.fail(u, name, now, func(l *lease, sp span) []span {
+		sp.fails = l.fails + 1
+		return l.track.halve(sp)
+	})
+}
+
+// fail retries a failed unit in the spans that split returns.
+func (s *Schedule) fail(u loop.Unit, name string, now time.Time, split func(*lease, span) []span) {
 	s.advance(now)
 	leases := s.leasesOf(u, name)
 	if len(leases) > 0 && !leases[0].isStaged() {
@@ -124,7 +144,7 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 
 		s.takeBack(l, func(sp span) {
 			l.track.paused.add(sp.from, sp.to)
-			for _, piece := range s.retrySpans(l, sp) {
+			for _, piece := range split(l, sp) {
 				s.addTimer(timer{
 					at:        s.now.Add(delay),
 					endsPause: true,
@@ -153,11 +173,20 @@ func (s *Schedule) retrySpans(l *lease, sp span) []span {
 	if l.fails == 0 || size == 1 || (size <= minSplit && !s.shouldBisect(l)) {
 		return []span{sp}
 	}
+	return l.track.halve(sp)
+}
+
+// halve splits a span in two, unless it is a single sample.
+func (t *track) halve(sp span) []span {
+	size := sp.to - sp.from
+	if size == 1 {
+		return []span{sp}
+	}
 
 	first := sp
 	second := sp
 	first.to = sp.from + size/2
-	if boundary := l.track.blockEnd(sp.from, size/2); boundary < sp.to { // only a single block is split
+	if boundary := t.blockEnd(sp.from, size/2); boundary < sp.to { // only a single block is split
 		first.to = boundary
 	}
 	second.from = first.to

@@ -57,7 +57,8 @@
 // A campaign with the default unit size begins with small units, so that every slot works and the gates see a sample
 // early. If its generator pays for a slow start in each unit, the units then grow until starts take 5 % of the time.
 //
-// Once a delivery has shown the size of a campaign's samples, its units are also bounded by bytes.
+// Once a delivery has shown the size of a campaign's samples, its units are also bounded by bytes, to fit the disks
+// of the worker and the server.
 //
 // At the tail of a campaign the slowest worker would determine the finish time. So the last samples are leased in
 // smaller units, sized for all workers to finish together, and a worker gets none if others would finish sooner.

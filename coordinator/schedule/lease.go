@@ -15,6 +15,8 @@ type worker struct {
 	slots  int
 	// gpusPerSlot multiplies the cost of its time.
 	gpusPerSlot int
+	// maxUnitBytes is the size of the largest unit that suits its disk; 0 if it has stated none.
+	maxUnitBytes uint64
 
 	// What it announced that it can do.
 	generators []string                // sorted

@@ -26,6 +26,8 @@ type Options struct {
 	// UnitTime is the target maximum duration of a unit: on slow hardware, units are smaller than the campaign's unit
 	// size. Default 55 s.
 	UnitTime time.Duration
+	// MaxUnitBytes, if set, lowers the bound on the expected size of a unit, for a server with a small disk.
+	MaxUnitBytes uint64
 	// Smoothing is the smoothing factor of the rates' moving averages. Default 0.2.
 	Smoothing float64
 	// AvoidFor is how long a retried unit avoids its previous worker if others have the generator. Default 60 s.
@@ -127,6 +129,7 @@ func New(o Options) *Schedule {
 	o.FirstLease = cmp.Or(o.FirstLease, 5*time.Minute)
 	o.StagedLease = cmp.Or(o.StagedLease, 24*time.Hour)
 	o.UnitTime = cmp.Or(o.UnitTime, 55*time.Second)
+	o.MaxUnitBytes = min(cmp.Or(o.MaxUnitBytes, maxUnitBytes), maxUnitBytes)
 	o.Smoothing = cmp.Or(o.Smoothing, 0.2)
 	o.AvoidFor = cmp.Or(o.AvoidFor, time.Minute)
 	o.MinDelay = cmp.Or(o.MinDelay, time.Second)

@@ -720,3 +720,32 @@ func TestUnitsOfLargeSamplesAreBoundedByBytes(t *testing.T) {
 	s.SetSampleBytes("c", maxUnitBytes/8)
 	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-50-8")
 }
+
+// C19.
+func TestUnitsFitTheDisksOfTheWorkerAndTheServer(t *testing.T) {
+	s := New(Options{MaxUnitBytes: 10 << 20})
+	s.Join(maker("a", "H100", "g"), at(0))
+	s.Offer(run("c", 1, 0, 500), at(0))
+	s.SetSampleBytes("c", 1<<20)
+	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-0-10")
+
+	s.SetMaxUnitBytes("a", 4<<20)
+	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-10-4")
+}
+
+// C19.
+func TestAUnitThatLacksRoomHalvesItselfAndTheNextUnits(t *testing.T) {
+	s := New(Options{})
+	s.Join(maker("a", "H100", "g"), at(0))
+	s.SetMaxUnitBytes("a", 4<<20)
+	s.Offer(run("c", 1, 0, 75), at(0))
+
+	s.LackedRoom(s.Next("a", 1, at(0))[0].Unit, "a", at(0))
+
+	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-50-25")
+	later := at(0).Add(2 * time.Minute)
+	retried := s.Next("a", 3, later)
+	if len(retried) != 2 || retried[0].Unit.Count != 25 || retried[1].Unit.Count != 25 {
+		t.Errorf("got %v, want both halves", retried)
+	}
+}

@@ -1,6 +1,9 @@
 package schedule
 
-import "math/bits"
+import (
+	"cmp"
+	"math/bits"
+)
 
 // This file chooses the size of a unit. tail.go and start.go have the special cases.
 
@@ -21,6 +24,18 @@ func (s *Schedule) SetSampleBytes(campaign string, bytes uint64) {
 	if c := s.campaigns[campaign]; c != nil {
 		c.sampleBytes = bytes
 	}
+}
+
+// SetMaxUnitBytes bounds the expected size of a worker's units. 0 removes the bound.
+func (s *Schedule) SetMaxUnitBytes(name string, bytes uint64) {
+	if w := s.workers[name]; w != nil {
+		w.maxUnitBytes = bytes
+	}
+}
+
+// unitBytesFor returns the bound on the expected size of a worker's units.
+func (s *Schedule) unitBytesFor(w *worker) uint64 {
+	return min(cmp.Or(w.maxUnitBytes, maxUnitBytes), s.options.MaxUnitBytes)
 }
 
 // untriedDivisor divides the unit size while a plan waits for the first timings.
@@ -74,7 +89,7 @@ func (s *Schedule) untimedSize(t *track) uint64 {
 }
 
 // unitSizeFor returns the unit size for a worker and track: what the worker makes in Options.UnitTime, up to the
-// campaign's unit size and maxUnitBytes. If the generator works in batches and a batch fits the campaign's unit size,
+// campaign's unit size and unitBytesFor. If the generator works in batches and a batch fits the campaign's unit size,
 // the result is a whole number of batches, because a partial batch takes just as long.
 func (s *Schedule) unitSizeFor(w *worker, t *track) uint64 {
 	var size uint64
@@ -89,8 +104,8 @@ func (s *Schedule) unitSizeFor(w *worker, t *track) uint64 {
 		size = s.untimedSize(t)
 	}
 
-	if sampleBytes := t.campaign.sampleBytes; size*sampleBytes > maxUnitBytes {
-		size = max(1, maxUnitBytes/sampleBytes)
+	if sampleBytes := t.campaign.sampleBytes; size*sampleBytes > s.unitBytesFor(w) {
+		size = max(1, s.unitBytesFor(w)/sampleBytes)
 	}
 
 	// See SetSmallUnits: an eighth of the size, but at least four samples.

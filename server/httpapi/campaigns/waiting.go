@@ -49,6 +49,8 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		return "a gate machine: " + obstacles.MissingGate
 	case obstacles.Incompatible != "" && pending > 0:
 		return "a suitable worker: " + obstacles.Incompatible
+	case obstacles.FullDisk != "" && pending > 0:
+		return "disk space: " + obstacles.FullDisk
 	case obstacles.RateLimit != "" && inFlight:
 		return "a service that limits the rate of its generator: " + obstacles.RateLimit
 	case obstacles.BudgetExhausted && pending > 0:

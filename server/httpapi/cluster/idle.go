@@ -58,6 +58,8 @@ func lazyIdleReasons(s *state.State, l *coordinator.Leadership) func() []idleRea
 // explainIdle explains why a worker is underutilised. It returns "" if the worker is busy or is about to get work.
 func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 	switch {
+	case w.FullDisk != "":
+		return w.FullDisk
 	case w.LeasedUnits >= w.Slots:
 		return ""
 	case w.Health == state.WorkerHeld.String() || w.Health == state.WorkerDraining.String():
