@@ -39,10 +39,12 @@ else:
 `
 
 // darkTrainer is right on as many of 100 examples as per cent of its samples are dark. It logs its campaign and slot.
-// It waits while a file CAMPAIGN.hold exists, and fails once if CAMPAIGN.fail does.
-const darkTrainer = `import glob, os, sys, time, zlib
+// It waits while a file CAMPAIGN.hold exists, on which it has a lock, and fails once if CAMPAIGN.fail does.
+const darkTrainer = `import contextlib, fcntl, glob, os, sys, time, zlib
 data, out, slot = sys.argv[1:]
 campaign = os.environ["HONE_CAMPAIGN"]
+with contextlib.suppress(FileNotFoundError):
+    fcntl.flock(os.open(campaign + ".hold", os.O_RDONLY), fcntl.LOCK_SH)
 print("started", campaign, "in slot", slot)
 while os.path.exists(campaign + ".hold"):
     time.sleep(0.02)
@@ -249,6 +251,9 @@ func TestRunResumesParallelJobs(t *testing.T) {
 	}
 	p.wait(patient(t), t)
 
+	// The trainers outlive the run until their watchdogs kill them, and would finish if they were released sooner.
+	awaitUnlocked(t, filepath.Join(dir, "c.hone.hold"))
+	awaitUnlocked(t, filepath.Join(dir, "c-seed2.hone.hold"))
 	inProject(t, dir, "rm *.hold")
 	server, stop := keepProject(t, dir, flags...)
 	defer stop()
@@ -267,6 +272,20 @@ func TestRunResumesParallelJobs(t *testing.T) {
 	_, plans, _ := hone(t, "", "--server", server, "sql", "--output", "csv", "SELECT sum(planned_seeds) FROM models")
 	if !strings.HasSuffix(plans, "\n18\n") {
 		t.Errorf("the six models' planned seeds add up to %s", plans)
+	}
+}
+
+// awaitUnlocked waits until no process has a lock on a file.
+func awaitUnlocked(t *testing.T, path string) {
+	t.Helper()
+	file, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+
+	if err := await.Poll(func() error { return syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }); err != nil {
+		t.Fatal(err)
 	}
 }
 
