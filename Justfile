@@ -66,8 +66,9 @@ kill times="20":
 assets count="10000":
     HONE_ASSETS={{count}} go test -tags {{tags}} -timeout 30m -run TestAssetsC37 -v ./tests/integration
 
-# Chaos test: three servers, ten workers and clients as real processes, with an independent checker; network partitions and power loss need root.
+# Chaos test: three servers, ten workers and clients as real processes, with an independent checker; network partitions, power loss and full disks need root.
 torture time="60m":
+    .ci/tool versitygw --version
     HONE_TORTURE={{time}} go test -tags {{tags}} -timeout 3h -run 'TestTorture$' -v ./tests/integration
 
 # Run the guides' setup on a secure cluster in network namespaces, which need root, with the leader killed; move a running cluster to TLS and to a new CA.

@@ -468,7 +468,7 @@ func (c *checker) tidy(workers ...string) {
 			}
 			return err
 		})
-		if err != nil {
+		if err != nil && !os.IsNotExist(err) { // a bucket has no empty folders
 			c.t.Error(err)
 		}
 	}

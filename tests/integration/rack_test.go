@@ -31,6 +31,8 @@ type rack struct {
 	*crew
 	nodes []*node
 	lake  *disk
+	// bucket, if set, has the lake instead.
+	bucket *tortureBucket
 	// net is nil where there are no network namespaces: all are on this host then,
 	// and no link can be cut.
 	net *network
@@ -60,8 +62,10 @@ type disk struct {
 
 const (
 	httpPort, peerPort = "7070", "7071"
-	// diskBytes is the size of a node's disk.
-	diskBytes = 512 << 20
+	// The sizes of the disks of a node, the lake and a worker.
+	diskBytes  = 512 << 20
+	lakeBytes  = 2 << 30
+	spoolBytes = 16 << 20
 	// numbers make everything happen often: snapshots, new segments of the log,
 	// followers that are so far behind that they need a snapshot.
 	numbers = "snapshot-threshold=200,snapshot-seconds=3,trailing-logs=60,segment-bytes=131072"
@@ -103,11 +107,11 @@ func newRack(t *testing.T, ctx context.Context) *rack {
 		r.commands[n.name] = func() *exec.Cmd { return r.serve(n) }
 	}
 
-	r.lake = r.disk("lake", power == nil, 0)
+	r.lake = r.disk("lake", power == nil, lakeBytes)
 	return r
 }
 
-// disk makes a disk of some size, or as large as there is room, and mounts it.
+// disk makes a disk of some size, and mounts it.
 func (r *rack) disk(name string, power bool, size int64) *disk {
 	r.t.Helper()
 	d := &disk{at: r.data(filepath.Join("disks", name, "mounted")), store: r.data(filepath.Join("disks", name, "store"))}
@@ -118,14 +122,9 @@ func (r *rack) disk(name string, power bool, size int64) *disk {
 		return d
 	}
 
-	err := os.MkdirAll(d.store, 0o755)
-	if err == nil && size > 0 {
-		err = syscall.Mount("tmpfs", d.store, "tmpfs", 0, fmt.Sprintf("size=%d", size))
-		r.t.Cleanup(func() { _ = syscall.Unmount(d.store, syscall.MNT_DETACH) })
-	}
-	if err == nil {
-		d.power, err = powerloss.New(filepath.Join(d.store, "inodes"))
-	}
+	r.mountMemory(d.store, size)
+	var err error
+	d.power, err = powerloss.New(filepath.Join(d.store, "inodes"))
 	if err == nil {
 		err = d.power.Mount(d.at)
 	}
@@ -139,6 +138,19 @@ func (r *rack) disk(name string, power bool, size int64) *disk {
 		}
 	})
 	return d
+}
+
+// mountMemory mounts a tmpfs of some size until the test ends.
+func (r *rack) mountMemory(dir string, size int64) {
+	r.t.Helper()
+	err := os.MkdirAll(dir, 0o755)
+	if err == nil {
+		err = syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", size))
+	}
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 }
 
 // records is where a process writes down what the checker wants to know.
@@ -166,7 +178,7 @@ func (r *rack) on(host string, cmd *exec.Cmd) *exec.Cmd {
 
 // serve is a node's next life.
 func (r *rack) serve(n *node) *exec.Cmd {
-	args := []string{"serve", "--node", n.name, "--data", n.disk.at, "--lake", r.lake.at, "--verbose", "--insecure-listen",
+	args := []string{"serve", "--node", n.name, "--data", n.disk.at, "--lake", r.lakeLocation(), "--verbose", "--insecure-listen",
 		"--listen", n.host + ":" + httpPort, "--peer-listen", n.host + ":" + peerPort}
 	if !n.founder {
 		for _, other := range r.nodes {
@@ -187,6 +199,9 @@ func (r *rack) serve(n *node) *exec.Cmd {
 
 // worker adds a worker on a host, which is not started yet.
 func (r *rack) worker(name, host string, slots int) {
+	if r.lake.power != nil { // this process may mount
+		r.mountMemory(r.data(name), spoolBytes)
+	}
 	r.commands[name] = func() *exec.Cmd {
 		return r.program(name, host, "work", "--server", r.server, "--name", name, "--slots", fmt.Sprint(slots), "--data", r.data(name), "--verbose")
 	}

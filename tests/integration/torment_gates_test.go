@@ -13,8 +13,8 @@ import (
 	"hone/examples/shapes"
 	"hone/gate"
 	"hone/gate/gatepool"
-	"hone/lake"
 	"hone/loop"
+	"hone/server"
 	"hone/tests/await"
 )
 
@@ -25,7 +25,7 @@ var gateMachines = []string{"g1", "g2", "g3"}
 func (r *rack) hireGateMachines() {
 	for i, name := range gateMachines {
 		r.commands[name] = func() *exec.Cmd {
-			return r.program(name, workHosts[i%len(workHosts)], "gate", "work", "--server", r.server, "--lake", r.lake.at, "--name", name, "--data", r.data(name), "--verbose")
+			return r.program(name, workHosts[i%len(workHosts)], "gate", "work", "--server", r.server, "--lake", r.lakeLocation(), "--name", name, "--data", r.data(name), "--verbose")
 		}
 	}
 }
@@ -55,7 +55,7 @@ func (m *tormentor) misjudge() {
 	m.mu.Lock()
 	m.commands[name] = func() *exec.Cmd {
 		cmd := exec.Command(os.Args[0])
-		cmd.Env = append(os.Environ(), harshMachineEnv+"="+strings.Join([]string{name, m.server, m.lake.at}, "\n"))
+		cmd.Env = append(os.Environ(), harshMachineEnv+"="+strings.Join([]string{name, m.server, m.lakeLocation(), m.data(name)}, "\n"))
 		return m.on(labHost, cmd)
 	}
 	m.mu.Unlock()
@@ -77,8 +77,8 @@ func (m *tormentor) misjudge() {
 	m.say("%s", name)
 }
 
-// harshMachineEnv makes the test binary a gate machine that rejects everything. Its lines are the name, the servers
-// and the lake.
+// harshMachineEnv makes the test binary a gate machine that rejects everything. Its lines are the name, the servers,
+// the lake and its own folder.
 const harshMachineEnv = "HONE_TEST_HARSH_MACHINE"
 
 // harshGate has the name and version of the gate blank.
@@ -95,11 +95,16 @@ func (harshGate) Judge(context.Context, *gate.Sample) (bool, string, []loop.Scor
 
 func harshMachineMain(text string) (code int) {
 	lines := strings.Split(text, "\n")
-	store, err := lake.Open(lake.Options{Dir: lines[2]})
+	store, err := server.OpenLake(lines[2], lines[3], 0)
+
+	// A machine gets only the campaigns whose gates it has, including those that the server adds.
+	gates := slices.DeleteFunc(gate.BuiltIn(), func(g gate.Gate) bool { return g.Name() == harshGate{}.Name() })
+	gates = append(gates, harshGate{})
+
 	var machine *gatepool.Machine
 	if err == nil {
 		machine, err = gatepool.NewMachine(gatepool.MachineOptions{Client: api.New(lines[1]), Name: lines[0], Slots: 16, CheckLake: store.CheckOwner,
-			Stage: gate.New(gate.Options{Lake: store, Gates: []gate.Gate{gate.Format{}, harshGate{}}})})
+			Stage: gate.New(gate.Options{Lake: store, Gates: gates})})
 	}
 	if err == nil {
 		err = machine.Run(context.Background())

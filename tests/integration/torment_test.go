@@ -4,12 +4,10 @@ package integration
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -34,9 +32,9 @@ type tormentor struct {
 // torment is one way to disturb; what it breaks is whole again when it returns.
 type torment struct {
 	name string
-	// net and power say what it takes.
-	net, power bool
-	do         func(*tormentor)
+	// These say what it takes: network namespaces, mounts, and a lake in a bucket or in a directory.
+	net, power, bucket, directory bool
+	do                            func(*tormentor)
 }
 
 func torments() []torment {
@@ -86,7 +84,11 @@ func torments() []torment {
 		{name: "a node's links flap", net: true, do: (*tormentor).flap},
 		{name: "a node's power fails", power: true, do: func(m *tormentor) { m.powerLoss(m.nodes[m.random.IntN(len(m.nodes))]) }},
 		{name: "the power of all nodes and the lake fails", power: true, do: func(m *tormentor) { m.powerLoss(m.nodes...) }},
-		{name: "a node's disk is full", power: true, do: (*tormentor).fill},
+		{name: "the leader's disk is full", power: true, do: func(m *tormentor) { m.fillNode(m.theLeader()) }},
+		{name: "a follower's disk is full", power: true, do: func(m *tormentor) { m.fillNode(m.follower(m.random)) }},
+		{name: "workers' disks are full", power: true, do: (*tormentor).fillWorkers},
+		{name: "the lake's disk is full", power: true, directory: true, do: (*tormentor).fillLake},
+		{name: "the bucket is absent", bucket: true, do: (*tormentor).hideBucket},
 		{name: "a node's disk hangs", power: true, do: (*tormentor).hang},
 	}
 }
@@ -94,7 +96,8 @@ func torments() []torment {
 // possible are the torments that can be done here.
 func (m *tormentor) possible() (out []torment) {
 	for _, one := range torments() {
-		if (!one.net || m.net != nil) && (!one.power || m.lake.power != nil) {
+		suitsLake := (!one.bucket || m.bucket != nil) && (!one.directory || m.bucket == nil)
+		if suitsLake && (!one.net || m.net != nil) && (!one.power || m.lake.power != nil) {
 			out = append(out, one)
 		}
 	}
@@ -403,38 +406,6 @@ func (m *tormentor) recovers(n *node) (ended bool) {
 		return await.That(ended || err == nil && (about.Role == "leader" || about.Role == "follower"), ended, err, about)
 	})
 	return ended
-}
-
-// fill fills a node's disk up, and makes room again. The node may end.
-func (m *tormentor) fill() {
-	n := m.nodes[m.random.IntN(len(m.nodes))]
-	m.excuse(n)
-	ballast := filepath.Join(n.disk.store, "ballast")
-	file, err := os.Create(ballast)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-
-	// All of it, or all but a little; the node takes of it meanwhile.
-	spared := int64(m.random.IntN(2) * m.random.IntN(1<<20))
-	for err = syscall.ENOSPC; err == syscall.ENOSPC; spared += 1 << 16 {
-		var s syscall.Statfs_t
-		if err = syscall.Statfs(n.disk.store, &s); err == nil {
-			err = syscall.Fallocate(int(file.Fd()), 0, 0, max(1, int64(s.Bavail)*s.Bsize-spared))
-		}
-	}
-
-	if err = errors.Join(err, file.Close()); err != nil {
-		m.t.Fatal(err)
-	}
-
-	d := m.between(2*time.Second, 12*time.Second)
-	m.pause(d)
-	if err := os.Remove(ballast); err != nil {
-		m.t.Fatal(err)
-	}
-	m.say("%s for %v; it ended: %t", n.name, d.Round(time.Millisecond), m.recovers(n))
-	m.revive(n)
 }
 
 // hang lets no sync of a node's disk come back for a while. The node may end.

@@ -60,36 +60,39 @@ type tally struct {
 // checker from the journals of the clients, what every replica applied, and the
 // bytes in the lake.
 //
-// HONE_TORTURE=60m tortures one cluster after another for so long, five minutes
-// each, until one fails, or with HONE_TORTURE_ON=1 to the end; without it a short
-// form runs, in CI. HONE_TORTURE_SEED=N draws the torments of one again. Where there are no network
-// namespaces, or no FUSE, it does what is left, and says so.
+// HONE_TORTURE=60m tortures one cluster after another for so long, five minutes each, until one fails, or with
+// HONE_TORTURE_ON=1 to the end. Without it, a short form runs on two clusters. HONE_TORTURE_SEED=N draws the torments
+// of one cluster again. With an odd seed, the lake is a bucket, which needs the S3 server of package laketest. Where
+// there are no network namespaces, or no FUSE, the test does what is left, and says so.
 func TestTorture(t *testing.T) {
 	long.Large(t)
-	if os.Getenv("CI") == "" && os.Getenv("HONE_TORTURE") == "" {
-		t.Skip("tortures a cluster of three servers and ten workers: CI does, and `just torture`")
-	}
-
 	seed := rand.Uint64N(1e6)
 	if n, err := strconv.ParseUint(os.Getenv("HONE_TORTURE_SEED"), 10, 64); err == nil {
 		seed = n
 	}
 
-	length, err := time.ParseDuration(os.Getenv("HONE_TORTURE"))
-	if err != nil {
-		random := rand.New(rand.NewPCG(seed, 0))
-		total := tortured(t, random, 8*time.Second, func(all []torment) []torment {
-			return slices.DeleteFunc(all, func(one torment) bool { return !slices.Contains(short, one.name) })
-		})
-		total.report(t)
+	if os.Getenv("HONE_TORTURE") == "" {
+		for _, seed := range []uint64{seed, seed + 1} {
+			t.Run(fmt.Sprintf("HONE_TORTURE_SEED=%d", seed), func(t *testing.T) {
+				total := tortured(t, seed, 8*time.Second, func(all []torment) []torment {
+					return slices.DeleteFunc(all, func(one torment) bool { return !slices.Contains(short[seed%2], one.name) })
+				})
+				total.report(t)
+			})
+		}
 		return
+	}
+
+	length, err := time.ParseDuration(os.Getenv("HONE_TORTURE"))
+	if err != nil || length <= 0 {
+		t.Fatalf("HONE_TORTURE=%s is not a duration, such as 30m", os.Getenv("HONE_TORTURE"))
 	}
 
 	expected := referenceCourse(t)
 	total := tally{torments: map[string]int{}, points: map[string]int{}}
 	for end := time.Now().Add(length); time.Now().Before(end); seed++ {
 		passed := t.Run(fmt.Sprintf("HONE_TORTURE_SEED=%d", seed), func(t *testing.T) {
-			one := tortured(t, rand.New(rand.NewPCG(seed, 0)), min(chapter, time.Until(end)), nil)
+			one := tortured(t, seed, min(chapter, time.Until(end)), nil)
 			total.add(one)
 			if where := one.course.differs(expected); len(where) > 0 {
 				t.Errorf("tortured or not: not the same in %v (I4)", where)
@@ -105,8 +108,12 @@ func TestTorture(t *testing.T) {
 	total.report(t)
 }
 
-// short are the torments of the short form.
-var short = []string{"kill -9 gate machines", "a gate machine rejects everything", "kill -9 the leader", "kill -9 a node at a point", "cut the leader off from the nodes", "the power of all nodes and the lake fails"}
+// short has the torments of the short form, for a lake in a directory and in a bucket.
+var short = [2][]string{
+	{"kill -9 gate machines", "a gate machine rejects everything", "kill -9 the leader", "kill -9 a node at a point",
+		"cut the leader off from the nodes", "the power of all nodes and the lake fails", "the lake's disk is full"},
+	{"the bucket is absent", "the leader's disk is full", "workers' disks are full"},
+}
 
 type result struct {
 	tally
@@ -115,11 +122,15 @@ type result struct {
 
 // tortured tortures a cluster for some time, lets everything come to its end, and
 // judges it.
-func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func([]torment) []torment) (out result) {
+func tortured(t *testing.T, seed uint64, length time.Duration, choose func([]torment) []torment) (out result) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), length+10*time.Minute)
 	defer cancel()
+	random := rand.New(rand.NewPCG(seed, 0))
 	r := newRack(t, ctx)
+	if seed%2 == 1 {
+		r.useBucket()
+	}
 	for _, what := range r.without {
 		t.Log("not disturbed here: ", what)
 	}
@@ -190,7 +201,7 @@ func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func
 
 	// From here on, only the disks are examined.
 	history := applied(t, r.data("records"))
-	judge := newChecker(t, r.show(r.lake, "lake"), history)
+	judge := newChecker(t, r.lakeFiles(), history)
 	for name, c := range courses {
 		judge.campaign(name, c.canonical)
 		for version, digest := range c.manifests {
