@@ -27,6 +27,8 @@ type unitSizes struct {
 const (
 	// minSampleBytes is a tar header and one block. It stands for the size of a sample until that is known.
 	minSampleBytes = 1 << 10
+	// unknownUnitBytes is the most that a unit of unknown size claims.
+	unknownUnitBytes = 256 << 20
 	// maxSizedCampaigns bounds unitSizes.perSample.
 	maxSizedCampaigns = 1024
 )
@@ -63,16 +65,24 @@ func (a *Agent) diskSpace() fulldisk.Space {
 // room returns how many bytes of further units fit on the disk. mayDrain reports that the worker has other units on the
 // disk, whose verdicts will make room. The caller holds the lock.
 func (a *Agent) room() (bytes int64, mayDrain bool) {
+	space := a.diskSpace()
 	owed := int64(0)
 	mayDrain = len(a.spooled) > 0
 	for u, j := range a.busy {
 		mayDrain = mayDrain || j.hasRoom
-		if j.hasRoom && j.phase != spooling {
+		switch {
+		case !j.hasRoom || j.phase == spooling:
+		case a.sizes.perSample[u.Campaign] > 0:
 			owed += fulldisk.Copies * a.sizes.expected(u)
+		default: // a fast program would otherwise begin dozens of units before the first has shown its size
+			owed += fulldisk.Copies * min(a.shareOfUnit(space), unknownUnitBytes)
 		}
 	}
-	return a.diskSpace().Room(owed), mayDrain
+	return space.Room(owed), mayDrain
 }
+
+// shareOfUnit returns the size at which a unit for each slot, and a prefetched one, fit in a space.
+func (a *Agent) shareOfUnit(space fulldisk.Space) int64 { return space.Room(0) / int64(a.o.Slots+1) }
 
 // unitsThatFit returns how many units the disk has room for, beyond those that have begun. The caller holds the lock.
 func (a *Agent) unitsThatFit() int {
@@ -133,13 +143,13 @@ func (a *Agent) reportDisk() {
 		return
 	}
 
-	// Each slot's unit and a prefetched one must fit in an empty spool. Rounding to a power of two makes changes rare.
+	// The limit is that of an empty spool. Rounding to a power of two makes changes rare.
 	space := a.diskSpace()
 	for _, spooled := range a.spooled {
 		space.Free += spooled.size
 	}
 	disk := wire.Disk{Full: a.unitsThatFit() == 0 && len(a.busy) == 0}
-	if limit := space.Room(0) / int64(a.o.Slots+1); limit < ampleUnitBytes {
+	if limit := a.shareOfUnit(space); limit < ampleUnitBytes {
 		disk.MaxUnitBytes = 1 << bits.Len64(uint64(limit/2))
 	}
 

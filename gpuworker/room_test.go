@@ -122,3 +122,19 @@ func TestAUnitThatExceedsTheDiskFailsBeforeItIsMade(t *testing.T) {
 		t.Error("the generator backs off")
 	}
 }
+
+// A program may take units much faster than the worker collects their files.
+func TestFewUnitsOfUnknownSizeBeginOnASmallDisk(t *testing.T) {
+	a := &Agent{o: AgentOptions{Slots: 2, MaxHeld: 72}, tasks: make(chan task, 68), busy: map[loop.Unit]*job{}}
+	a.o.diskSpace = func() fulldisk.Space { return fulldisk.Space{Free: 40 << 20, Capacity: 40 << 20} }
+
+	for _, u := range units(100, 4) {
+		if a.freeCapacity() > 0 {
+			a.busy[u] = &job{phase: making, hasRoom: true}
+		}
+	}
+
+	if len(a.busy) != 3 {
+		t.Errorf("%d units have begun, want one for each slot and one ahead", len(a.busy))
+	}
+}

@@ -9,6 +9,8 @@ const (
 	FirstRound = "its first round"
 	// Retry begins the phrase of a unit, or of a step of the leader, that has failed.
 	Retry = "another try"
+	// TooFull follows the name of a disk that has no room for samples. A worker's field Idle has it too.
+	TooFull = " is too full "
 	// SealedModel is followed by the name of a model line.
 	SealedModel = "a sealed version of model line "
 	// SignOff is followed by the number of slices. It may follow another phrase.

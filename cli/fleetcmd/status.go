@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
+	"hone/api/waitreason"
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
@@ -83,6 +84,11 @@ func writeStatus(w io.Writer, s *api.Status, writeCampaigns func()) {
 
 	fmt.Fprintln(w)
 	writeWorkers(w, s.Workers)
+	for _, worker := range s.Workers {
+		if strings.Contains(worker.Idle, waitreason.TooFull) {
+			fmt.Fprintf(w, "%s waits: %s\n", worker.Name, humanize.Printable(worker.Idle))
+		}
+	}
 	writeAbsentWorkers(w, s.Absent)
 }
 
