@@ -64,7 +64,7 @@ const (
 	httpPort, peerPort = "7070", "7071"
 	// The sizes of the disks of a node, the lake and a worker.
 	diskBytes  = 512 << 20
-	lakeBytes  = 2 << 30
+	lakeBytes  = 1 << 30
 	spoolBytes = 16 << 20
 	// numbers make everything happen often: snapshots, new segments of the log,
 	// followers that are so far behind that they need a snapshot.

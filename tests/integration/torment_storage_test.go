@@ -105,14 +105,21 @@ func (m *tormentor) fillDisk(dir string) (free func()) {
 		m.t.Fatal(err)
 	}
 
-	// The disk's users take of it meanwhile.
-	spared := int64(m.random.IntN(2) * m.random.IntN(1<<20))
-	for err = syscall.ENOSPC; err == syscall.ENOSPC; spared += 1 << 16 {
-		var s syscall.Statfs_t
-		if err = syscall.Statfs(dir, &s); err == nil {
-			err = syscall.Fallocate(int(file.Fd()), 0, 0, max(1, int64(s.Bavail)*s.Bsize-spared))
+	// The ballast grows in steps, because the disk's users take space meanwhile, and a failed step is undone.
+	size := int64(0)
+	for step := int64(16 << 20); step >= 4096; {
+		switch err := syscall.Fallocate(int(file.Fd()), 0, size, step); {
+		case err == nil:
+			size += step
+		case errors.Is(err, syscall.ENOSPC):
+			step /= 2
+		case !errors.Is(err, syscall.EINTR):
+			m.t.Fatal(err)
 		}
 	}
+
+	spared := int64(m.random.IntN(2) * m.random.IntN(1<<20))
+	err = file.Truncate(max(0, size-spared))
 	if err = errors.Join(err, file.Close()); err != nil {
 		m.t.Fatal(err)
 	}
