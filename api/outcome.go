@@ -118,6 +118,9 @@ type OutcomesOptions struct {
 	// Key is the Idempotency-Key: posts with the same key and body count once, from any client. If Key is empty and
 	// Run is set, the body serves as the key. If both are empty, the client generates a key for this call.
 	Key string
+	// Job is an ID that all posts of one evaluation share, and that the next evaluation lacks. A job's rows of an example
+	// replace all objects that earlier jobs have posted for it.
+	Job string
 	// ObservedBy names the source of the real examples, if they are a representative sample of deployment. They
 	// then also count as observations.
 	ObservedBy string
@@ -135,7 +138,7 @@ func (c *Client) PostOutcomes(ctx context.Context, o OutcomesOptions, body io.Re
 		"task", o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy,
 		"captured_at", o.CapturedAt, "captured_by", o.CapturedBy)
 	serverDerivesKey := o.Run != "" // see OutcomesOptions.Key
-	return c.postRows(ctx, "/v1/outcomes", query, o.Key, serverDerivesKey, o.ContentType, body)
+	return c.postRows(ctx, "/v1/outcomes", query, o.Key, serverDerivesKey, o.ContentType, o.Job, body)
 }
 
 // PostScores posts the scores of training samples, rows of [ScoreRow], and returns when they are
@@ -143,7 +146,7 @@ func (c *Client) PostOutcomes(ctx context.Context, o OutcomesOptions, body io.Re
 func (c *Client) PostScores(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
 	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "run", o.Run)
 	serverDerivesKey := o.Run != "" // see OutcomesOptions.Key
-	return c.postRows(ctx, "/v1/scores", query, o.Key, serverDerivesKey, o.ContentType, body)
+	return c.postRows(ctx, "/v1/scores", query, o.Key, serverDerivesKey, o.ContentType, "" /* job */, body)
 }
 
 // ObservationsOptions holds the attributes that all rows of a post of observations share. Space is required.
@@ -169,13 +172,13 @@ func (c *Client) PostObservations(ctx context.Context, o ObservationsOptions, bo
 		query.Set("weight", strconv.FormatFloat(o.Weight, 'g', -1, 64))
 	}
 	serverDerivesKey := o.From != "" || o.Until != "" // see ObservationsOptions.Key
-	return c.postRows(ctx, "/v1/observations", query, o.Key, serverDerivesKey, o.ContentType, body)
+	return c.postRows(ctx, "/v1/observations", query, o.Key, serverDerivesKey, o.ContentType, "" /* job */, body)
 }
 
 // postRows posts rows under an idempotency key, so that a retry counts once. If key is empty it generates one, unless
 // the server derives the key from the request. A generated key would make a repeated call count as a new post.
 func (c *Client) postRows(
-	ctx context.Context, path string, query url.Values, key string, serverDerivesKey bool, contentType string,
+	ctx context.Context, path string, query url.Values, key string, serverDerivesKey bool, contentType, job string,
 	body io.Reader,
 ) (Posted, error) {
 	open, size, err := reopen(body)
@@ -189,6 +192,9 @@ func (c *Client) postRows(
 	header := http.Header{"Content-Type": {cmp.Or(contentType, NDJSON)}}
 	if key != "" {
 		header.Set("Idempotency-Key", key)
+	}
+	if job != "" {
+		header.Set("Hone-Job", job)
 	}
 
 	return do[Posted](ctx, c, request{

@@ -73,7 +73,13 @@ type Outcome struct {
 	// supersedes a sealed outcome. Only the server sets them.
 	FirstPostedAt int64
 	Correction    bool
+	// Job identifies the process or push that posted the row, or is [UnknownJob].
+	Job string
 }
+
+// UnknownJob is the job of a post that names none. Rows that were stored before there were jobs have none at all, and so
+// never replace another object's row.
+const UnknownJob = "unknown"
 
 // MaxLoss bounds a posted loss, so that 10^9 of them sum without overflow.
 const MaxLoss = 1e3
@@ -374,6 +380,14 @@ var OutcomeColumns = []OutcomeColumn{
 		Optional: true,
 		Doc:      "For a late result that replaces another: when the server accepted the first. Otherwise NULL.",
 		Get:      func(_ *Post, o *Outcome) OutcomeValue { return timeValue(o.FirstPostedAt) },
+	},
+	{
+		Name:     "job",
+		Type:     OutcomeText,
+		Optional: true,
+		Doc: "The ID of the process or push that posted the row, or unknown. " +
+			"A later job's rows of an example replace all its objects.",
+		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Job) },
 	},
 }
 

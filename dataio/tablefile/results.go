@@ -93,7 +93,7 @@ func isPredictionName(name string, columns []string) bool {
 var (
 	outcomeResults     = wordSet("correct failed loss reward reward_spread")
 	outcomeBookkeeping = wordSet(`entry made counts age source importance_weight run sample uri new_values
-		posted_at first_posted_at`)
+		posted_at first_posted_at job`)
 )
 
 // exportedResults is resultColumns for an export of outcomes. It returns an empty map for any other table.
