@@ -96,6 +96,8 @@ class Posting:
         self._replies = 0  # posts that the server has acknowledged or rejected
         self._body_counts: Counter[str] = Counter()  # the number of posted batches, by content digest
         self._process_id = uuid.uuid4().hex
+        self._job = self._process_id  # its rows of an example replace the objects that earlier jobs have posted
+        self._object_digests: dict[tuple[str, str], bytes] = {}  # of all batches with objects, by task and set
         self._closed = False
 
         self._sealed_before = False  # whether the server has said that the version is already sealed
@@ -224,6 +226,8 @@ class Posting:
         path = f"/v1/{row_kind}"
         body = batch.body()
         headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._idempotency_key(batch, body)}
+        if self._job:
+            headers["Hone-Job"] = self._job
 
         # patience=0 turns the client's own retries off. This loop retries instead, so that closing can interrupt it.
         for pause in pauses():
@@ -257,6 +261,8 @@ class Posting:
 
         if batch.epochs:
             self._metrics[batch.task] = str(posted.get("metrics", "")).split(",")
+        if self.name and posted.get("duplicate_of") and not posted.get("sealed"):
+            self._job = ""  # the later batches continue those of an earlier process
         self._sealed_before = self._sealed_before or bool(posted.get("sealed"))
         self._late = self._late or bool(posted.get("late"))
         self._corrected = self._corrected or bool(posted.get("corrected"))
@@ -275,6 +281,11 @@ class Posting:
         """
         content = ""  # in an unnamed run, the count below is thus a sequence number
         if self.name:
+            # An example's objects may span batches. A duplicate after a changed batch would leave its result incomplete.
+            if b'"object":' in body and not batch.epochs:
+                rows = (batch.task, batch.eval_set)
+                body = hashlib.sha256(self._object_digests.get(rows, b"") + body).digest()
+                self._object_digests[rows] = body
             content = hashlib.sha256(f"{batch.task}\n{batch.eval_set}\n".encode() + body).hexdigest()[:32]
 
         # The count gives equal batches of one process different keys, so that the server keeps them all.
