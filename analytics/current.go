@@ -12,6 +12,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
+	"hone/loop"
 )
 
 // Choosing the newest row of each example sorts all rows, although most examples have only one. So a copy lists the
@@ -32,7 +33,7 @@ const searchesPerRow = 10
 var (
 	repeatsTable = sqlTable{
 		name:    "_repeats",
-		comment: "Internal: the outcomes whose example has a further outcome or a correction.",
+		comment: "Internal: the outcomes whose example has a repeated outcome, or objects of several jobs.",
 		columns: []sqlColumn{
 			spaceNameColumn,
 			ubigintColumn("reference", "The outcome's _reference."),
@@ -52,9 +53,20 @@ func (l *layout) currentQuery(condition string) string {
 }
 
 func (l *layout) newestOf(results string) string {
-	levels := lists.Map(l.columns, func(c column) string { return ident(c.levelColumn()) })
+	hasObjects := queries.Text("has_objects", l.schema, l.builtinName("object"))
+	marked := l.markReplaced("FROM candidates WHERE " + hasObjects)
 	return queries.Text("current_outcomes",
-		results, sqlList(levels), l.builtinName("object"), l.builtinName("first_posted_at"))
+		results, hasObjects, marked, l.levelsSQL(), l.builtinName("object"), l.builtinName("first_posted_at"))
+}
+
+// markReplaced adds the column _is_replaced to some results, which must have all rows of an example, or none (C22).
+func (l *layout) markReplaced(results string) string {
+	return queries.Text("marked_results", results, l.levelsSQL(),
+		l.builtinName("object"), l.builtinName("job"), loop.UnknownJob, l.builtinName("first_posted_at"))
+}
+
+func (l *layout) levelsSQL() string {
+	return sqlList(lists.Map(l.columns, func(c column) string { return ident(c.levelColumn()) }))
 }
 
 // currentViewQuery returns the query of current_outcomes.
@@ -123,7 +135,7 @@ func (l *layout) findRepeats(ctx context.Context, conn *sql.Conn) error {
 
 	candidates := queries.Text("results_where", l.schema, condition)
 	return execAll(ctx, conn, []string{
-		queries.Text("insert_repeats", l.space, candidates, l.builtinName("object")),
+		queries.Text("insert_repeats", l.space, candidates, l.builtinName("object"), l.builtinName("job")),
 		"DELETE FROM _repeats_searched WHERE space = " + literal(l.space),
 		"INSERT INTO _repeats_searched VALUES " + valuesRow(l.space, last),
 	})

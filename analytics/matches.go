@@ -19,12 +19,12 @@ import (
 
 // exampleKey has the key columns of [loop.OutcomeColumns].
 type exampleKey struct {
-	example, object, capturedBy string
-	capturedAt                  int64
+	correction.Example
+	object string
 }
 
 func exampleKeyOf(row *loop.Outcome) exampleKey {
-	return exampleKey{row.Example, row.Object, row.CapturedBy, row.CapturedAt}
+	return exampleKey{correction.ExampleOf(row), row.Object}
 }
 
 // comparedColumns are the stored columns that a row can set, other than its key.
@@ -48,7 +48,9 @@ func (v *View) Matches(
 	_, err = v.readSpace(ctx, space.Name, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		m := newMatcher(space, post)
 		matches = m.matches
-		return l.readCurrentResults(ctx, conn, space, post, m.compare)
+		err := l.readCurrentResults(ctx, conn, space, post, m.compare)
+		m.completeObjects()
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("compare with the stored outcomes: %w", err)
@@ -77,7 +79,7 @@ func (l *layout) readCurrentResults(
 		scenario: make([]loop.Code, len(space.Factors)),
 	}
 	targets := []any{
-		&r.key.example, &r.key.object, &r.key.capturedBy, &r.key.capturedAt, &r.Sequence, &r.PostedAt, &r.IsCorrection,
+		&r.key.Name, &r.key.object, &r.key.CapturedBy, &r.key.CapturedAt, &r.Sequence, &r.PostedAt, &r.IsCorrection,
 	}
 	for _, list := range [][]any{r.codes, r.values, r.metrics, r.columns} {
 		for i := range list {
@@ -131,6 +133,8 @@ type matcher struct {
 	// rowsOf has the indexes of each example's rows, and hasResult the examples that have been compared.
 	rowsOf    map[exampleKey][]int
 	hasResult map[exampleKey]bool
+	// examples has each example's earliest result, with HasObjects and Omits for all its results.
+	examples map[correction.Example]correction.Match
 	// hasScenarios is set if the post has several scenarios of one example. Another scenario is then another outcome.
 	hasScenarios bool
 	labelFactor  int
@@ -142,6 +146,7 @@ func newMatcher(space *loop.Space, post *loop.PostRows) *matcher {
 		matches:     make([]correction.Match, len(post.Rows)),
 		rowsOf:      map[exampleKey][]int{},
 		hasResult:   map[exampleKey]bool{},
+		examples:    map[correction.Example]correction.Match{},
 		labelFactor: space.Factor("label"),
 	}
 	for i := range post.Rows {
@@ -157,6 +162,7 @@ func newMatcher(space *loop.Space, post *loop.PostRows) *matcher {
 func (m *matcher) compare(result *currentResult) {
 	isOnlyResult := !m.hasResult[result.key]
 	m.hasResult[result.key] = true
+	m.noteExample(result)
 
 	isLast := true
 	for _, i := range slices.Backward(m.rowsOf[result.key]) {
@@ -175,6 +181,46 @@ func (m *matcher) compare(result *currentResult) {
 		case match.OtherScenario: // the example has several results after all
 			*match = correction.Match{}
 		}
+	}
+}
+
+func (m *matcher) noteExample(result *currentResult) {
+	example := m.examples[result.key.Example]
+	if example.Sequence == 0 || result.Sequence < example.Sequence {
+		example.Sequence = result.Sequence
+		example.PostedAt = result.PostedAt
+	}
+	example.IsCorrection = example.IsCorrection || result.IsCorrection
+	example.HasObjects = example.HasObjects || result.key.object != ""
+	example.Omits = example.Omits || m.rowsOf[result.key] == nil
+	m.examples[result.key.Example] = example
+}
+
+// completeObjects matches the rows of new objects with their examples, once all results have been compared.
+func (m *matcher) completeObjects() {
+	hasPostedObjects := map[correction.Example]bool{}
+	for key := range m.rowsOf {
+		if key.object != "" {
+			hasPostedObjects[key.Example] = true
+		}
+	}
+
+	for i := range m.matches {
+		key := exampleKeyOf(&m.post.Rows[i])
+		example, hasResult := m.examples[key.Example]
+		if !hasResult || (!example.HasObjects && !hasPostedObjects[key.Example]) {
+			continue
+		}
+
+		match := &m.matches[i]
+		if !m.hasResult[key] {
+			*match = example
+			match.Differs = true
+		}
+		match.HasObjects = true
+		match.Omits = example.Omits
+		example.Omits = false
+		m.examples[key.Example] = example
 	}
 }
 

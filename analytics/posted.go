@@ -23,6 +23,7 @@ import (
 
 // CountPosted counts the outcomes of a model version, at sequence atLeast or later, and finds duplicates: rows of the
 // same task and evaluation set that agree in the key columns of [loop.OutcomeColumns] and in the level of every factor.
+// The objects of an example that a later result has replaced count as duplicates too.
 // It reads only the tables for which mayHave is true, because even an empty one costs milliseconds.
 func (v *View) CountPosted(
 	ctx context.Context, line, version string, atLeast uint64, mayHave func(space string, kind loop.PartKind) bool,
@@ -60,12 +61,11 @@ func (v *View) CountPosted(
 				}
 			}
 			posted.Sets = append(posted.Sets, set.PostedSet)
-			if set.Rows == set.Distinct {
+			if set.Rows == set.Distinct && !set.HasObjects {
 				continue
 			}
 
-			// Some rows are duplicates: void all but the latest of each key.
-			if err := voidSuperseded(ctx, conn, outcomes, l.digestKeySQL(), args, voids); err != nil {
+			if err := collectVoids(ctx, conn, l.supersededQuery(outcomes, set.HasObjects), args, voids); err != nil {
 				return err
 			}
 		}
@@ -90,12 +90,13 @@ func (v *View) Superseded(ctx context.Context, rows *loop.PostRows, seal, atLeas
 		outcomes := queries.Text("late_outcomes", queries.Text("set_outcomes", l.schema), capturedLike(rows.Rows))
 		args := []any{post.ModelLine, post.Version, post.Task, post.EvalSet, seal}
 
-		var hasRepeats bool
-		err := conn.QueryRowContext(ctx, queries.Text("has_repeats", l.keySQL(ident), outcomes), args...).Scan(&hasRepeats)
-		if err != nil || !hasRepeats {
+		var late struct{ HasRepeats, HasObjects bool }
+		query := queries.Text("has_repeats", l.keySQL(ident), outcomes, l.builtinName("object"))
+		err := sqlfile.ScanRow(ctx, conn, &late, query, args...)
+		if err != nil || (!late.HasRepeats && !late.HasObjects) {
 			return err
 		}
-		return voidSuperseded(ctx, conn, outcomes, l.digestKeySQL(), args, voids)
+		return collectVoids(ctx, conn, l.supersededQuery(outcomes, late.HasObjects), args, voids)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find repeated outcomes: %w", err)
@@ -133,6 +134,7 @@ type postedSet struct {
 	loop.PostedSet
 	Distinct      int64
 	UsesOtherKeys bool
+	HasObjects    bool
 }
 
 // postedSets returns the counts of each set of a model version's outcomes.
@@ -153,7 +155,7 @@ func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version s
 		}
 	}
 
-	query := queries.Text("posted_sets", l.keySQL(ident), usesOtherKeys, known, l.schema)
+	query := queries.Text("posted_sets", l.keySQL(ident), usesOtherKeys, known, l.schema, l.builtinName("object"))
 	return sqlfile.Scan[postedSet](conn.QueryContext(ctx, query, line, version))
 }
 
@@ -183,11 +185,17 @@ func (l *layout) digestKeySQL() string {
 	return l.keySQL(func(column string) string { return "md5_number(" + ident(column) + "::VARCHAR)" })
 }
 
-// voidSuperseded adds to voids the rows of a FROM clause that a later row with the same key supersedes.
-func voidSuperseded(
-	ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void,
-) error {
-	return duck.ReadArrow(ctx, conn, queries.Text("superseded_rows", from, key), args, func(b arrow.RecordBatch) error {
+// supersededQuery selects the outcomes of a FROM clause that a later row repeats, or a later result replaces.
+func (l *layout) supersededQuery(from string, hasObjects bool) string {
+	if !hasObjects {
+		return queries.Text("superseded_rows", from, l.digestKeySQL(), "false")
+	}
+	return queries.Text("superseded_rows", "("+l.markReplaced("FROM "+from)+")", l.digestKeySQL(), "_is_replaced")
+}
+
+// collectVoids adds the rows of the query superseded_rows to voids.
+func collectVoids(ctx context.Context, conn *sql.Conn, query string, args []any, voids map[uint64]*loop.Void) error {
+	return duck.ReadArrow(ctx, conn, query, args, func(b arrow.RecordBatch) error {
 		references, ok0 := b.Column(0).(*array.Uint64)
 		rows, ok1 := b.Column(1).(*array.Uint32)
 		if !ok0 || !ok1 {
@@ -244,5 +252,5 @@ func (l *layout) postedScores(
 	if err != nil || counts.Rows == counts.Pairs {
 		return err
 	}
-	return voidSuperseded(ctx, conn, scoresSQL, "_digest, md5_number(example)", args, voids)
+	return collectVoids(ctx, conn, queries.Text("superseded_rows", scoresSQL, "_digest, md5_number(example)", "false"), args, voids)
 }

@@ -7,9 +7,10 @@
 "$schema".outcomes
 WHERE model_line = ? AND model_version = ? AND coalesce(_task, '') = ? AND coalesce(eval_set, '') = ?
 
--- name: posted_sets(key, uses_other_keys, has_factor, schema)
+-- name: posted_sets(key, uses_other_keys, has_factor, schema, object)
 -- The counts of each set of a model version's outcomes.
 -- example: uses_other_keys = false
+-- example: object = 'object'
 -- example: has_factor = weather IS NOT NULL
 SELECT
 	coalesce(_task, '') AS task,
@@ -20,6 +21,7 @@ SELECT
 	coalesce(bool_or(example = sample), false) AS unnamed,
 	coalesce(bool_or(_source = 'mixture'), false) AS mixture,
 	bool_or({uses_other_keys}) AS uses_other_keys,
+	count("$object") > 0 AS has_objects,
 	NOT bool_or({has_factor}) AS factorless
 FROM "$schema".outcomes
 WHERE model_line = ? AND model_version = ?
@@ -35,12 +37,13 @@ FROM (
 	GROUP BY hash(example, _captured_at, _captured_by)
 )
 
--- name: superseded_rows(rows, key)
+-- name: superseded_rows(rows, key, is_replaced)
 -- The rows that a later row with the same key supersedes. voidSuperseded reads these columns from Arrow, by position.
 -- example: rows = {set_outcomes}
+-- example: is_replaced = false
 SELECT _reference::UBIGINT, _row::UINTEGER
 FROM {rows}
-QUALIFY row_number() OVER (PARTITION BY {key} ORDER BY _sequence DESC, _row DESC) > 1
+QUALIFY row_number() OVER (PARTITION BY {key} ORDER BY _sequence DESC, _row DESC) > 1 OR {is_replaced}
 ORDER BY ALL
 
 -- name: count_unscored(version_scores)
@@ -53,8 +56,9 @@ ANTI JOIN (SELECT sample FROM {version_scores}) USING (sample)
 -- within: FROM {}
 {set_outcomes} AND _sequence > ?::UBIGINT AND {captured_between}
 
--- name: has_repeats(key, set_outcomes)
-SELECT count(*) > count(DISTINCT hash({key}))
+-- name: has_repeats(key, set_outcomes, object)
+-- example: object = 'object'
+SELECT count(*) > count(DISTINCT hash({key})) AS has_repeats, count("$object") > 0 AS has_objects
 FROM {set_outcomes}
 
 -- name: results_by_set(schema, line, versions)

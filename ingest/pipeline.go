@@ -145,6 +145,9 @@ func (s *submission) commit(ctx context.Context, rows loop.PostRows) (api.Posted
 func (in *Ingest) commitPost(
 	ctx context.Context, post *loop.Post, b *builder, observations []loop.Outcome, body *body,
 ) (api.Posted, error) {
+	for i := range b.outcomes {
+		b.outcomes[i].Job = b.job
+	}
 	rows := loop.PostRows{Post: *post, Rows: b.outcomes}
 	rows.Post.Body = b.capture.extendDigest(body.digest())
 	s := &submission{Ingest: in, space: b.space, body: body}

@@ -62,6 +62,10 @@ func readPost(c huma.Context, known ...string) (*loop.Post, *api.Problem) {
 		errs.add("query.observed_by", observer, "an observer is named by at most %d bytes of printable text", maxName)
 	}
 
+	if job := c.Header(jobHeader); len(job) > maxName || !printable(job) {
+		errs.add("header."+jobHeader, job, "a job is named by at most %d bytes of printable text", maxName)
+	}
+
 	rejectUnknownParameters(c, errs, known...)
 	if p := errs.problem(); p != nil {
 		return nil, p

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"reflect"
@@ -14,6 +15,9 @@ import (
 
 // Path is where outcomes are posted.
 const Path = "/v1/outcomes"
+
+// jobHeader names the job of a post. Unlike a parameter, it is no part of the post's identity.
+const jobHeader = "Hone-Job"
 
 // Register adds the routes of outcomes, observations and scores to a server and its OpenAPI. The body is read
 // as a stream, which huma's typed operations cannot do, so the operation is
@@ -60,6 +64,13 @@ func (in *Ingest) Register(server huma.API) {
 			parameter(capturedByColumn, "The examples' source, such as a camera or a site, unless a row names it",
 				"camera-7", false),
 			keyParameter("space, model and run"),
+			{
+				Name: jobHeader,
+				In:   "header",
+				Description: "An ID that all posts of one evaluation share, and that the next evaluation lacks. " +
+					"A job's rows of an example replace all objects that earlier jobs have posted for it",
+				Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxName)},
+			},
 		},
 		RequestBody: in.requestBody(row,
 			`{"example":"a17","group":"clip3","scenario":{"light":"low","pose":null},"correct":false,"loss":1.2,"origin":"real","uri":"s3://field/3/a17.png"}`,
@@ -202,6 +213,7 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 		b.expectsNewLevels = in.ExpectsNewLevels != nil && in.ExpectsNewLevels(space.Name)
 		b.capture = capture
 		b.observedBy = c.Query("observed_by")
+		b.job = cmp.Or(c.Header(jobHeader), loop.UnknownJob)
 		return b, nil
 	})
 }

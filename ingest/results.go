@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,7 +41,8 @@ func (s *submission) commitOutcomes(ctx context.Context, post loop.PostRows) (ap
 		return posted, nil
 	}
 
-	if superseded, err := s.countSuperseded(ctx, &post); err != nil || superseded == 0 {
+	matches, err := s.Results.Matches(ctx, s.space, &post)
+	if err != nil || !slices.ContainsFunc(matches, correction.Match.Changes) {
 		return posted, err
 	}
 	post.Post.Key = reservedKeyPrefix + "post:" + rand.Text()
@@ -48,17 +50,13 @@ func (s *submission) commitOutcomes(ctx context.Context, post loop.PostRows) (ap
 	return s.commitToVersion(ctx, post)
 }
 
-func (s *submission) countSuperseded(ctx context.Context, post *loop.PostRows) (int, error) {
-	matches, err := s.Results.Matches(ctx, s.space, post)
-	return lists.Count(matches, func(m correction.Match) bool { return m.Differs }), err
-}
-
 // supersededWarning returns the warning for a duplicate, or "". A retry succeeds even while the view is unavailable.
 func (s *submission) supersededWarning(ctx context.Context, post *loop.PostRows) string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second+time.Duration(len(post.Rows))*timeoutPerRow)
 	defer cancel()
 
-	superseded, err := s.countSuperseded(ctx, post)
+	matches, err := s.Results.Matches(ctx, s.space, post)
+	superseded := lists.Count(matches, func(m correction.Match) bool { return m.Differs })
 	if err != nil || superseded == 0 {
 		return ""
 	}
@@ -113,6 +111,10 @@ func (s *submission) commitPlan(ctx context.Context, plan *correction.Plan, rows
 		return posted, err
 	}
 
+	if plan.IsRepeat {
+		return api.Posted{Sequence: posted.Sequence, DuplicateOf: plan.Corrections.AfterSeal, Sealed: true}, nil
+	}
+
 	posted.Accepted = int64(rows)
 	posted.Corrected = plan.Changed
 	if plan.Changed > 0 {
@@ -120,6 +122,10 @@ func (s *submission) commitPlan(ctx context.Context, plan *correction.Plan, rows
 		posted.Warning = fmt.Sprintf("%d of %d rows differ from the stored results, and correct them for alerts, "+
 			"history and comparisons. %s@%s was already sealed, so rounds and verdicts do not change. "+
 			"A retrained model needs another version.", plan.Changed, rows, post.ModelLine, post.Version)
+	}
+	if plan.Reduced > 0 {
+		posted.Warning = strings.TrimSpace(fmt.Sprintf("%s\n%d of the examples had further objects. "+
+			"A new result replaces all objects of its example, so post each that should count.", posted.Warning, plan.Reduced))
 	}
 	return posted, nil
 }

@@ -90,6 +90,8 @@ type builder struct {
 	// observedBy is the parameter observed_by of a post of outcomes: the source of its examples, if they are a
 	// representative sample of deployment.
 	observedBy string
+	// job is that of all rows of a post of outcomes.
+	job string
 	// capture applies to the outcomes that do not state their own.
 	capture capture
 	// expectsNewLevels is set if outcomes may have values for which the space has no level.

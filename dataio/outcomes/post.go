@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -54,14 +55,21 @@ func (t *OutcomeTable) Post(
 ) (api.Posted, error) {
 	isKeyedByContent := o.Key == ""
 	capture := o.CapturedAt + o.CapturedBy
-	return t.post(o.Key, o.Run != "", progress, func(key string, body io.Reader) (api.Posted, error) {
+	o.Job = rand.Text()
+	return t.post(o.Key, o.Run != "" && !t.hasObjects(), progress, func(key string, body io.Reader) (api.Posted, error) {
 		o.Key = key
 		if key != "" && isKeyedByContent && capture != "" { // equal rows of two days are no duplicates
 			o.Key += fmt.Sprintf("/%x", sha256.Sum256([]byte(capture)))
 		}
-		return send(ctx, o, body)
+		posted, err := send(ctx, o, body)
+		if posted.DuplicateOf != 0 && !posted.Sealed { // the later batches continue an earlier push
+			o.Job = ""
+		}
+		return posted, err
 	})
 }
+
+func (t *OutcomeTable) hasObjects() bool { return t.Columns["object"] != "" }
 
 // PostObservations is Post for a table of observations. If o has neither a key nor a time window, the table's digest
 // takes the place of the caller's key. A table with only a window is keyed like any without a key: see batchKey.
@@ -97,6 +105,7 @@ func (t *OutcomeTable) post(
 	multiBatch := false
 	maxRows := cmp.Or(t.batchRows, batchRows)
 
+	var previousKey string
 	var offset, rowsDone int64 // the bytes and rows that earlier batches have recorded
 	for batch := 1; rowsDone < t.Rows; batch++ {
 		size, rowsInBatch, err := t.nextBatch(lines, maxRows)
@@ -115,6 +124,11 @@ func (t *OutcomeTable) post(
 		key, err := batchKey(baseKey, batch, body, multiBatch && !clientDerivesKey)
 		if err != nil {
 			return total, fmt.Errorf("read %s: %w", t.Name, err)
+		}
+
+		// An example's objects may span batches. A duplicate after a changed batch would leave that new result incomplete.
+		if baseKey == "" && batch > 1 && t.hasObjects() {
+			key = fmt.Sprintf("%.16x/%d", sha256.Sum256([]byte(previousKey+key)), batch)
 		}
 
 		result, err := send(key, body)
@@ -144,6 +158,7 @@ func (t *OutcomeTable) post(
 		}
 		addBatchResult(&total, result)
 
+		previousKey = key
 		offset += size
 		rowsDone += rowsInBatch
 		if multiBatch {

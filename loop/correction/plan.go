@@ -18,13 +18,34 @@ type Match struct {
 	// OtherScenario is set if the example has only one result, and the row has other levels than that. Relabels is set
 	// if these differ only in the factor label, and the predictions are equal.
 	OtherScenario, Relabels bool
+	// HasObjects is set if the example has a result, and objects in that or in the post. The row of a new object then
+	// differs, and has the example's first sequence and time. Omits is set in one row of the example if the post lacks
+	// some of the result's objects.
+	HasObjects, Omits bool
 }
 
-// Plan divides a post to a sealed version. A row that equals its sealed outcome is in neither list.
+// Changes reports whether storing the row would change its example's result.
+func (m Match) Changes() bool { return m.Differs || m.Omits }
+
+// Example identifies an example within a post.
+type Example struct {
+	Name, CapturedBy string
+	CapturedAt       int64
+}
+
+// ExampleOf returns the example of a row.
+func ExampleOf(row *loop.Outcome) Example {
+	return Example{row.Example, row.CapturedBy, row.CapturedAt}
+}
+
+// Plan divides a post to a sealed version. A row that equals its sealed outcome is in neither list, unless its example
+// has objects: the job's next post may have further ones, and the job's rows replace all others.
 type Plan struct {
 	Late, Corrections loop.PostRows
-	// Changed counts the corrections that differ from the current result.
-	Changed int64
+	// Changed counts the corrections that differ from the current result, and Reduced the corrected examples that omit objects.
+	Changed, Reduced int64
+	// IsRepeat is set if all rows equal their sealed outcomes.
+	IsRepeat bool
 }
 
 // NewPlan divides a post, given a match for each row and the sequence of the version's seal.
@@ -33,20 +54,35 @@ func NewPlan(post *loop.PostRows, matches []Match, seal uint64) Plan {
 		Late:        loop.PostRows{Post: post.Post},
 		Corrections: loop.PostRows{Post: post.Post, AfterSeal: seal},
 	}
+	isSealed := func(m Match) bool { return m.Sequence != 0 && m.Sequence <= seal }
+	plan.IsRepeat = !slices.ContainsFunc(matches, func(m Match) bool { return !isSealed(m) || m.IsCorrection || m.Changes() })
+
+	corrects := func(i int) bool {
+		match := matches[i]
+		// Undated late results may evaluate an example in several scenarios, one post after another.
+		correctsScenario := match.Relabels || (match.OtherScenario && post.Rows[i].CapturedAt != 0)
+		return match.IsCorrection || correctsScenario || (isSealed(match) && (match.Differs || match.HasObjects))
+	}
+	isCorrectedWhole := map[Example]bool{}
+	for i, match := range matches {
+		if match.HasObjects && corrects(i) {
+			isCorrectedWhole[ExampleOf(&post.Rows[i])] = true
+		}
+	}
+
 	for i, match := range matches {
 		row := post.Rows[i]
-		isSealed := match.Sequence != 0 && match.Sequence <= seal
-		// Undated late results may evaluate an example in several scenarios, one post after another.
-		correctsScenario := match.Relabels || (match.OtherScenario && row.CapturedAt != 0)
-
 		switch {
-		case match.IsCorrection, correctsScenario, isSealed && match.Differs:
+		case corrects(i), isCorrectedWhole[ExampleOf(&row)]:
 			row.Correction = true
 			plan.Corrections.Rows = append(plan.Corrections.Rows, row)
 			if match.Differs {
 				plan.Changed++
 			}
-		case !isSealed:
+			if match.Omits {
+				plan.Reduced++
+			}
+		case !isSealed(match):
 			if !match.OtherScenario {
 				row.FirstPostedAt = match.PostedAt
 			}
