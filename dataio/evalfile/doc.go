@@ -8,13 +8,13 @@
 //	a tracker's scalars              trackers.go      metrics of classes and of the set
 //	a folder of masks                masks.go         the Dice and IoU of each image
 //	keypoints                        points.go        the distance in each image
-//	COCO's results                   detections.go    the AP of each class
+//	boxes, also as COCO's results    detections.go    the AP of each class
 //	a result in each row             examples.go      an example for each row, or as many as the row counts
 //	a report, matrix, table or log   package summary  as for a pattern
 //	any other table                  examples.go      an example for each row
 //
 // Before that, selection.go may select rows, and join the logs of several tasks, and inspect.go may convert scores.
-// ranks.go turns a classifier's scores into predictions.
+// ranks.go turns a classifier's scores into predictions. Package predictions reads those and all boxes, as it does for a night.
 // Predictions get their labels in labels.go and truth_table.go, and omissions.go adds a failure for each example
 // of the ground truth that the file omits.
 //

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"hone/dataio/predictions"
 	"hone/dataio/records"
 	"hone/dataio/tablefile"
 	"hone/internal/humanize"
@@ -19,9 +20,6 @@ import (
 )
 
 // This file reads a table whose rows are examples, samples or observations.
-
-// fileHeadings name a column with the files of the examples.
-var fileHeadings = []string{"file", "filename", "filepath", "path", "image", "imagepath", "imagename", "img", "imgpath"}
 
 // hasExamples reports whether a table's columns show that it is no summary.
 func (r *reading) hasExamples(table *tablefile.TableFile) bool {
@@ -35,7 +33,7 @@ func (r *reading) hasExamples(table *tablefile.TableFile) bool {
 	}
 
 	// A matrix may have the heading prediction above the names of its rows.
-	hasClass := r.column(table, labelField, r.reader.Classes.Factor) != "" || r.column(table, fileHeadings...) != ""
+	hasClass := r.column(table, labelField, r.reader.Classes.Factor) != "" || r.column(table, predictions.FileHeadings...) != ""
 	hasID := r.hasTruthTable() && r.column(table, "id") != ""
 	return (hasClass || hasID) && r.column(table, predictionField) != ""
 }
@@ -56,8 +54,7 @@ func (r *reading) mayHaveClassesAsKeys(table *tablefile.TableFile, head string) 
 
 // lacksLabels reports whether a table has only predictions, for files whose labels the reader may find.
 func (r *reading) lacksLabels(table *tablefile.TableFile) bool {
-	results := append([]string{labelField, correctField, "loss", "reward"}, r.reader.Metrics...)
-	hasOnlyPredictions := r.column(table, predictionField) != "" && r.column(table, results...) == ""
+	hasOnlyPredictions := r.column(table, predictionField) != "" && !r.hasResults(table)
 	return hasOnlyPredictions && !r.space.HasColumn(predictionField) && (r.Training != nil || r.GroundTruth != "")
 }
 
@@ -75,7 +72,7 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	if columns.FindsLabels && r.column(table, exampleField, sampleField) == "" {
 		columns.Named = map[string]string{}
 		maps.Copy(columns.Named, r.Columns.Named)
-		columns.Named[exampleField] = r.column(table, fileHeadings...)
+		columns.Named[exampleField] = r.column(table, predictions.FileHeadings...)
 		if r.hasTruthTable() {
 			columns.Named[exampleField] = cmp.Or(r.column(table, "id"), columns.Named[exampleField])
 		}

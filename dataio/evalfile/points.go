@@ -13,31 +13,29 @@ import (
 
 	"hone/dataio/groundtruth"
 	"hone/dataio/importing/folder"
+	"hone/dataio/predictions"
 	"hone/dataio/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/aggregate"
 	"hone/media/annotation"
+	"hone/media/detection"
 )
 
 // This file scores predicted keypoints, in a table or in COCO's results.
 
 const distanceFigure = "distance"
 
-func coordinateColumns(table *tablefile.TableFile) (names []string, columns map[string][2]int) {
-	return folder.PointColumns(lists.Map(table.Columns, func(c tablefile.FileColumn) string { return c.Name }))
-}
-
 // hasPoints reports whether a table has the coordinates of examples, and no result of its own.
 func (r *reading) hasPoints(table *tablefile.TableFile) bool {
-	names, _ := coordinateColumns(table)
-	results := append([]string{labelField, predictionField, correctField, "loss", "reward"}, r.reader.Metrics...)
+	names, _ := folder.PointColumns(headerOf(table))
+	hasResults := r.hasResults(table) || r.column(table, predictionField) != ""
 	mayBeScored := r.GroundTruth != "" || r.metricFor(distanceFigure) != ""
-	return mayBeScored && names != nil && r.exampleColumn(table) != "" && r.column(table, results...) == ""
+	return mayBeScored && names != nil && r.exampleColumn(table) != "" && !hasResults
 }
 
 func (r *reading) exampleColumn(table *tablefile.TableFile) string {
-	return r.column(table, append([]string{exampleField}, fileHeadings...)...)
+	return r.column(table, append([]string{exampleField}, predictions.FileHeadings...)...)
 }
 
 // openPoints reads the ground truth, after checking that the task has a metric for the distance.
@@ -66,7 +64,7 @@ func (r *reading) readPointTable(ctx context.Context, table *tablefile.TableFile
 	if err != nil {
 		return err
 	}
-	names, columns := coordinateColumns(table)
+	names, columns := folder.PointColumns(headerOf(table))
 	keypoints, err := r.matchKeypoints(names, truth.Keypoints())
 	if err != nil {
 		return err
@@ -79,9 +77,9 @@ func (r *reading) readPointTable(ctx context.Context, table *tablefile.TableFile
 	poses := make([][]groundtruth.Pose, len(truth.Examples))
 	nameColumn := slices.Index(cells[0], r.exampleColumn(table))
 	for i, cells := range cells[1:] {
-		example, err := findImage(truth, cells[nameColumn])
+		example, err := truth.FindImage(cells[nameColumn])
 		if example < 0 {
-			return cmp.Or(err, r.otherSetError(cells[nameColumn]))
+			return cmp.Or(err, r.explainStray(&predictions.StrayError{Name: cells[nameColumn]}))
 		}
 
 		pose := groundtruth.Pose{}
@@ -141,39 +139,69 @@ func (r *reading) wantsDistances(head string) bool {
 	return strings.Contains(head, `"keypoints"`) && r.metricFor(distanceFigure) != ""
 }
 
+// pointResult is an element of COCO's results. Only Ultralytics adds the file's name.
+type pointResult struct {
+	Image     json.RawMessage `json:"image_id"`
+	File      string          `json:"file_name"`
+	Keypoints []float64       `json:"keypoints"`
+	Score     *float64        `json:"score"`
+}
+
+func (p pointResult) name() string { return cmp.Or(p.File, groundtruth.ID(p.Image)) }
+
 // readPointResults reads COCO's results.
 func (r *reading) readPointResults() error {
 	truth, err := r.openPoints()
 	if err != nil {
 		return err
 	}
-
-	type scored struct {
-		pose  groundtruth.Pose
-		score float64
-	}
-	found := make([][]scored, len(truth.Examples))
-	names := truth.Keypoints()
-	_, err = r.visitResults(truth, func(result *cocoResult, example int) error {
-		var numbers []float64
-		if json.Unmarshal(result.Keypoints, &numbers) != nil || len(numbers) != 3*len(names) || result.Score == nil {
-			return fmt.Errorf("it needs a score, and three numbers for each of the keypoints %s", humanize.List(names))
-		}
-		pose := groundtruth.Pose{}
-		for i, name := range names {
-			pose[name] = &annotation.Point{X: numbers[3*i], Y: numbers[3*i+1]}
-		}
-		found[example] = append(found[example], scored{pose, *result.Score})
-		return nil
-	})
+	keypoints := truth.Keypoints()
+	results, err := r.decodePoints(keypoints)
 	if err != nil {
 		return err
 	}
 
-	return r.writeDistances(truth, lists.Map(found, func(poses []scored) []groundtruth.Pose {
-		slices.SortStableFunc(poses, func(a, b scored) int { return cmp.Compare(b.score, a.score) })
-		return lists.Map(poses, func(s scored) groundtruth.Pose { return s.pose })
-	}))
+	posesOf := func(reading predictions.Reading) [][]groundtruth.Pose {
+		byFile := map[string][]groundtruth.Pose{}
+		for _, result := range results {
+			pose := groundtruth.Pose{}
+			for i, name := range keypoints {
+				pose[name] = &annotation.Point{X: result.Keypoints[3*i], Y: result.Keypoints[3*i+1]}
+			}
+			file := reading.ImageOf[result.name()]
+			byFile[file] = append(byFile[file], pose)
+		}
+		return lists.Map(truth.Examples, func(e groundtruth.Example) []groundtruth.Pose { return byFile[e.File] })
+	}
+	names := lists.SortedKeys(lists.Set(lists.Map(results, pointResult.name)))
+	readings, err := r.imagesOf(truth).Resolve(names, results[0].File == "", func(reading predictions.Reading) detection.Fit {
+		return truth.FitOfPoses(posesOf(reading))
+	})
+	if err != nil {
+		return r.explainStray(err)
+	}
+	return r.writeDistances(truth, posesOf(readings[0]))
+}
+
+// decodePoints returns the results by descending score.
+func (r *reading) decodePoints(keypoints []string) (results []pointResult, _ error) {
+	text, err := tablefile.OpenText(r.path)
+	if err != nil {
+		return nil, err
+	}
+	defer text.Close()
+
+	if err := json.NewDecoder(tablefile.ValidJSON(text)).Decode(&results); err != nil {
+		return nil, err
+	}
+	for i, result := range results {
+		if len(result.Keypoints) != 3*len(keypoints) || result.Score == nil {
+			return nil, fmt.Errorf("detection %d: it needs a score, and three numbers for each of the keypoints %s",
+				i+1, humanize.List(keypoints))
+		}
+	}
+	lists.SortBy(results, func(result pointResult) float64 { return -*result.Score })
+	return results, nil
 }
 
 // writeDistances writes an outcome for each image with a labelled keypoint or, if the task asks for that, their mean.

@@ -176,7 +176,7 @@ func (r *reading) read(ctx context.Context) error {
 		return r.wrap(r.readPointResults())
 	}
 	if holdsOutcomes && r.hasDetections(head) {
-		return r.writeSummary(r.readDetections())
+		return r.writeSummary(r.readDetections(head))
 	}
 	if holdsOutcomes && r.mayBeOfHarness(head) {
 		if s, err := r.readHarness(); s != nil || err != nil {
@@ -274,7 +274,15 @@ func (r *reading) column(table *tablefile.TableFile, names ...string) string {
 	return ""
 }
 
+// hasResults reports whether a table judges its rows itself, or has what the server needs for that.
+func (r *reading) hasResults(table *tablefile.TableFile) bool {
+	return r.column(table, append([]string{labelField, correctField, "loss", "reward"}, r.reader.Metrics...)...) != ""
+}
+
+func headerOf(table *tablefile.TableFile) []string {
+	return lists.Map(table.Columns, func(c tablefile.FileColumn) string { return c.Name })
+}
+
 func columnsOf(table *tablefile.TableFile) string {
-	names := lists.Map(table.Columns, func(c tablefile.FileColumn) string { return c.Name })
-	return humanize.Printable(humanize.List(lists.Head(names, 40)))
+	return humanize.Printable(humanize.List(lists.Head(headerOf(table), 40)))
 }

@@ -5,19 +5,10 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/media/annotation"
 	"hone/media/detection"
 )
 
 // This file computes the average precision (AP) of boxes by the protocol of COCO (Lin et al. 2014), over all sizes.
-
-// Detection is a box that a model has predicted in one of a set's examples.
-type Detection struct {
-	Example int
-	Class   string
-	Box     annotation.Box
-	Score   float64
-}
 
 // thresholds are the IoUs from which a detection matches. They are pycocotools' to the last bit, because boxes of whole
 // pixels often have exactly such an IoU.
@@ -26,18 +17,11 @@ var thresholds = []float64{0.5, 0.55, 0.6, 0.65, 0.7, 0.75, 0.8, 0.85, 0.8999999
 // Figures names the values of [Set.AveragePrecision]: the mean over all thresholds, and the AP at 0.5 and at 0.75.
 var Figures = []string{"AP50-95", "AP50", "AP75"}
 
-// Images returns each example's objects with its detections.
-func (s *Set) Images(detections []Detection) []detection.Image {
-	images := lists.Map(s.Examples, func(e Example) detection.Image { return detection.Image{Objects: e.Objects} })
-	for _, d := range detections {
-		images[d.Example].Found = append(images[d.Example].Found, detection.Detection{Class: d.Class, Box: d.Box, Score: d.Score})
-	}
-	return images
-}
-
-// AveragePrecision returns the [Figures] of each class that has objects.
-func (s *Set) AveragePrecision(detections []Detection) map[string][]float64 {
-	images := s.Images(detections)
+// AveragePrecision returns the [Figures] of each class that has objects. found has the detections by their examples' files.
+func (s *Set) AveragePrecision(found map[string][]detection.Detection) map[string][]float64 {
+	images := lists.Map(s.Examples, func(e Example) detection.Image {
+		return detection.Image{Found: found[e.File], Objects: e.Objects}
+	})
 
 	// The image's ID breaks a tie of scores.
 	order := lists.Indices(len(images))

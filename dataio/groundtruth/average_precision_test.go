@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"hone/media/annotation"
+	"hone/media/detection"
 )
 
 // The Python package's tests compare random detections with pycocotools.
 func TestAveragePrecisionFollowsCOCO(t *testing.T) {
+	type Detection = detection.Detection
 	at := func(x float64) annotation.Box { return annotation.Box{X: x, Width: 10, Height: 10} }
 	detect := func(x, score float64) Detection { return Detection{Class: "nut", Box: at(x), Score: score} }
 	const first, second, inCrowd, nothing = 0, 20, 110, 50
@@ -32,7 +34,7 @@ func TestAveragePrecisionFollowsCOCO(t *testing.T) {
 		"an IoU of two thirds":    {[]Detection{detect(first+2, 2), detect(second+2, 1)}, 0.4},
 		"the 101st of an image":   {append(slices.Repeat([]Detection{detect(nothing, 2)}, 100), detect(first, 1)), 0},
 	} {
-		if got := set.AveragePrecision(c.detections)["nut"][0]; math.Abs(got-c.want) > 1e-12 {
+		if got := set.AveragePrecision(map[string][]Detection{"": c.detections})["nut"][0]; math.Abs(got-c.want) > 1e-12 {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/media/annotation"
+	"hone/media/detection"
 )
 
 // This file compares predicted keypoints with the true ones.
@@ -77,6 +78,16 @@ func (s *Set) Distance(example int, poses []Pose) (mean float64, missed int) {
 		}
 	}
 	return sum / points, missed
+}
+
+// FitOfPoses says how well the poses of each example fit it. It counts as found within a twentieth of its diagonal.
+func (s *Set) FitOfPoses(poses [][]Pose) (fit detection.Fit) {
+	for i, example := range s.Source.Examples {
+		if distance, _ := s.Distance(i, poses[i]); !math.IsNaN(distance) {
+			fit = append(fit, 1/(1+20*distance/math.Hypot(float64(example.Width), float64(example.Height))))
+		}
+	}
+	return fit
 }
 
 // joinClicks makes one object of single points that all have different names, as when each landmark was clicked once.

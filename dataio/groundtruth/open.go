@@ -154,7 +154,8 @@ func NewSet(source *realdata.Set) *Set {
 		file := strings.TrimPrefix(e.Image, root+"/")
 		set.Examples = append(set.Examples, Example{File: file, ID: ID(e.ID), Class: e.Class, Objects: e.Objects})
 	}
-	set.index()
+	set.Index = NewIndex(set.Dir, lists.Map(set.Examples, func(e Example) string { return e.File }))
+	set.addFlatNames(source.Examples)
 	return set
 }
 

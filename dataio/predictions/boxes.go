@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/dataio/summary"
 	"hone/internal/lists"
 	"hone/loop/statistics"
 	"hone/media/annotation"
@@ -40,6 +41,18 @@ var boxLayouts = []boxLayout{
 	{strings.Fields("boxes"), detection.FromCorners}, // as in torchvision
 }
 
+func boxLayoutOf(words []string) (_ boxLayout, found bool) {
+	isMissing := func(word string) bool { return !slices.Contains(words, word) }
+	return lists.First(boxLayouts, func(l boxLayout) bool { return !slices.ContainsFunc(l.words, isMissing) })
+}
+
+// HasBoxes reports whether a table's headings are those of an image, a class, a score and a box.
+func HasBoxes(header []string, rename map[string]string) bool {
+	columns := (&layouts{rename: rename, classes: new(summary.Classes)}).of(header)
+	_, hasBox := boxLayoutOf(columns.words)
+	return hasBox && hasAny(columns.words, fileWords) && len(columns.classes) > 0 && len(columns.scores) > 0
+}
+
 // rotatedWords are the headings with which Ultralytics adds a rotation to a box.
 var rotatedWords = []string{"rbox", "x3"}
 
@@ -65,7 +78,7 @@ func (t *boxTally) objectsIn(columns *layout, cells []value) ([]stated, error) {
 		}
 		return value{}
 	}
-	t.hasShapes = t.hasShapes || hasAny(columns.words, shapeWords)
+	t.HasShapes = t.HasShapes || hasAny(columns.words, shapeWords)
 
 	if boxes := cellOf("boxes"); len(boxes.items) > 0 && boxes.items[0].kind == list {
 		return t.objectsInLists(columns, cells, len(boxes.items))
@@ -146,8 +159,7 @@ func (t *boxTally) boxIn(words []string, cells []value) (_ *annotation.Box, hasC
 			return t.boxIn(t.layouts.of(keysOf(cells[i].items)).words, cells[i].items)
 		}
 	}
-	isMissing := func(word string) bool { return !slices.Contains(words, word) }
-	layout, found := lists.First(boxLayouts, func(l boxLayout) bool { return !slices.ContainsFunc(l.words, isMissing) })
+	layout, found := boxLayoutOf(words)
 	if !found {
 		return nil, false, nil
 	}

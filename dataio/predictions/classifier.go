@@ -44,6 +44,10 @@ type Findings struct {
 	// Orders name the rules by which the command may number any model's classes. Numbering has the result for one model.
 	Orders    []string
 	Numbering map[int]string
+	// Reading says whether a detector's tables name their images by IDs or by files, once the boxes have shown that.
+	Reading string
+	// IsLayoutConfirmed is set once a detector's boxes have fitted the objects as they are stated.
+	IsLayoutConfirmed bool
 }
 
 // Prediction is a classifier's result for an image.

@@ -9,12 +9,11 @@ import (
 
 	"hone/internal/lists"
 	"hone/media/annotation"
-	"hone/media/detection"
 )
 
 // readBoxes reads the output about a.png and b.png, which have 200 x 100 pixels. One table is read by its path, as a night does.
 func readBoxes(t testing.TB, d Detector, files map[string]string) (*Boxes, error) {
-	d.Find = ByName([]string{"a.png", "b.png"})
+	d.Images = NewImages([]string{"a.png", "b.png"})
 	d.SizeOf = func(string) (image.Point, error) { return image.Pt(200, 100), nil }
 	if d.Trained == nil {
 		d.Trained = map[int]string{0: "big dog", 1: "cat", 2: "fox"}
@@ -45,7 +44,7 @@ func TestEveryLayoutOfTheSameBoxesGivesTheSameDetections(t *testing.T) {
 		dog = `"name": "Big_Dog", "class": 0, "confidence": 0.4, "box": {"x1": 0, "y1": 0, "x2": 10, "y2": 10}`
 	)
 	for name, files := range map[string]map[string]string{
-		"yolo predict": {"predict/labels/a.txt": "1 0.2 0.25 0.2 0.3 0.9\r\n0 0.025 0.05 0.05 0.1 0.4\n\n", "predict/b.jpg": ""},
+		"yolo predict": {"predict/labels/a.txt": "1 0.2 0.25 0.2 0.3 0.9\r\n0 0.025 0.05 0.05 0.1 0.4\n\n", "predict/b.jpg": "", "predict/log.txt": "done"},
 		"COCO's results": {"x.json": `[{"image_id": "a", "category_id": 1, "bbox": [20, 10, 40, 30], "score": 0.9},
 			{"image_id": "a", "category_id": 0, "bbox": [0, 0, 10, 10], "score": 0.4}]`},
 		"YOLOv5's pandas": {"x.csv": ",xmin,ymin,xmax,ymax,confidence,class,name,file\n" +
@@ -98,7 +97,10 @@ func TestAnUnusableOutputIsRefusedWithItsRemedy(t *testing.T) {
 		"add the column class":               {"x.csv": "file,score,x1,y1,x2,y2\na.png,0.9,2,2,5,5\n"},
 		"ends before it begins":              {"x.csv": "file,class,score,x1,y1,x2,y2\na.png,cat,0.9,20,20,5,5\n"},
 		"is not four numbers":                {"x.csv": "file,class,score,x1,y1,x2,y2\na.png,cat,0.9,2,nan,5,5\n"},
-		"no row names one of the images":     {"x.json": `[{"image_id": 7, "category_id": 1, "bbox": [2, 2, 5, 5], "score": 0.9}]`},
+		`"7" is none of the images`:          {"x.json": `[{"image_id": 7, "category_id": 1, "bbox": [2, 2, 5, 5], "score": 0.9}]`},
+		"a box names no image":               {"x.csv": "class,score,x1,y1,x2,y2\ncat,0.9,2,2,5,5\n"},
+		`"c.png" is none of the images`:      {"x.csv": "file,class,score,x1,y1,x2,y2\nc.png,cat,0.9,2,2,5,5\na.png,cat,0.9,2,2,5,5\n"},
+		"b-2.txt is named after none":        {"labels/a.txt": "1 0.2 0.25 0.2 0.3 0.9\n", "labels/b-2.txt": "1 0.2 0.25 0.2 0.3 0.9\n"},
 		"are not those of the training data": {"x.csv": "file,class,score,x1,y1,x2,y2\na.png,person,0.9,2,2,5,5\n"},
 	} {
 		if got := describeBoxes(readBoxes(t, Detector{}, files)); !strings.HasPrefix(got, "refused") || !strings.Contains(got, want) {
@@ -146,20 +148,6 @@ func TestAClassThatIsANumberIsToldFromAClassNumber(t *testing.T) {
 		if got := describeBoxes(readBoxes(t, d, map[string]string{"x.csv": table})); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %s", heading, got)
 		}
-	}
-}
-
-func TestMisplacedBoxesAreAnErrorOnlyInTheFirstTable(t *testing.T) {
-	d, files := catsInARow(1, func(b annotation.Box) string {
-		return asCOCO(detection.FromCorners(b.X, b.Y, 2*b.X+b.Width, 2*b.Y+b.Height))
-	})
-	if got := describeBoxes(readBoxes(t, d, files)); !strings.Contains(got, "seem to be [left, top, right, bottom]") {
-		t.Error(got)
-	}
-
-	d.Known.HasClasses = true
-	if _, err := readBoxes(t, d, files); err != nil {
-		t.Error(err)
 	}
 }
 

@@ -12,7 +12,11 @@ import (
 
 // The headings of columns, without their case, separators and numbers. Each list is in order of preference.
 var (
-	fileWords = strings.Fields("example file filename filepath path image imagepath imagename imageid img imgpath stem id key")
+	// FileHeadings name a column with the images' files.
+	FileHeadings = strings.Fields("file filename filepath path image imagepath imagename img imgpath")
+	// idWords name a column whose numbers may be IDs.
+	idWords   = strings.Fields("imageid id key")
+	fileWords = slices.Concat([]string{"example"}, FileHeadings, []string{"stem"}, idWords)
 
 	// predictionWords name the model's answer, which outranks any score.
 	predictionWords = strings.Fields("prediction predictions predicted pred preds ypred predictedclass predclass " +

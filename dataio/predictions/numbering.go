@@ -168,25 +168,13 @@ func (t *tally) chooseByLabels(
 			votes.Add(strconv.Itoa(number), t.classes.Spell(t.LabelOf(image)))
 		}
 	}
-	isPreferred := func(a, b candidate) bool {
-		return votes.Prefer(meaningOf(a.Numbering, &t.classes), meaningOf(b.Numbering, &t.classes))
-	}
-
-	best := possible[0]
-	for _, other := range possible {
-		if isPreferred(other, best) {
-			best = other
-		}
-	}
+	best, possible := summary.Choose(&votes, possible, func(c candidate) map[string]string { return meaningOf(c.Numbering, &t.classes) })
 
 	// If the labels have decided for an earlier model and do not for this one, it is poor in either order.
 	isSettled := t.Known.Numbering != nil || len(t.Stated) > 0 || (t.Known.HasClasses && hasLabels)
 	for _, other := range possible {
-		if isPreferred(best, other) {
-			continue
-		}
 		isLessLikely := other.isUnusual && !best.isUnusual
-		if err := t.doubt(best, other); err != nil && !isSettled && !isLessLikely {
+		if err := doubt(best.Numbering, other.Numbering, lists.SortedKeys(best.Classes), &t.wording); err != nil && !isSettled && !isLessLikely {
 			return summary.Numbering{}, nil, err
 		}
 		if other.order != "" {
@@ -196,16 +184,17 @@ func (t *tally) chooseByLabels(
 	return best.Numbering, orders, nil
 }
 
-// doubt returns the error for two numberings that both remain possible, or nil if no number has two meanings.
-func (t *tally) doubt(a, b candidate) error {
-	number, differs := lists.First(lists.SortedKeys(a.Classes), func(number int) bool {
+// doubt returns the error for two numberings that both remain possible, or nil if none of some numbers has two
+// meanings.
+func doubt(a, b summary.Numbering, numbers []int, wording *summary.Reader) error {
+	number, differs := lists.First(numbers, func(number int) bool {
 		return b.Classes[number] != "" && b.Classes[number] != a.Classes[number]
 	})
 	if !differs {
 		return nil
 	}
 
-	remedy := strings.TrimSuffix(t.wording.ClassesRemedy(), ".")
+	remedy := strings.TrimSuffix(wording.ClassesRemedy(), ".")
 	if a.Source == byNames || b.Source == byNames {
 		remedy += ". If the numbers are the classes' names, call their column class_name"
 	}

@@ -8,12 +8,11 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode"
 
+	"hone/dataio/groundtruth"
 	"hone/dataio/records"
 	"hone/dataio/summary"
 	"hone/dataio/tabletext"
@@ -44,37 +43,9 @@ type Source struct {
 	Rename map[string]string
 }
 
-// ByName returns a [Source].Find for the files of one folder. It ignores a name's folders, and its extension if need be.
-func ByName(files []string) func(name string) string {
-	byName := map[string]string{}
-	for _, file := range files {
-		byName[withoutExtension(file)] = file
-	}
-	for _, file := range files {
-		byName[file] = file
-	}
-
-	return func(name string) string {
-		name = name[strings.LastIndexAny(name, `/\`)+1:]
-		if file := byName[name]; file != "" {
-			return file
-		}
-		return byName[withoutExtension(name)]
-	}
-}
-
-// withoutExtension leaves a number such as 0.5 as it is.
-func withoutExtension(name string) string {
-	extension := path.Ext(name)
-	if len(extension) < 2 || !unicode.IsLetter(rune(extension[1])) {
-		return name
-	}
-	return strings.TrimSuffix(name, extension)
-}
-
 // isPath reports whether a text has an extension or a folder. Any other text may equal an image's stem by chance.
 func isPath(text string) bool {
-	return withoutExtension(text) != text || strings.ContainsAny(text, `/\`)
+	return groundtruth.WithoutType(text) != text || strings.ContainsAny(text, `/\`)
 }
 
 // row is what a table says about an image. Its cells are valid until the next row.
@@ -91,6 +62,9 @@ type scanner struct {
 	visit   func(row) error
 	// scanText reads a text file that is named after an image.
 	scanText func(io.Reader) error
+
+	// visitsStrays passes the rows about none of the images to visit too, with an empty image.
+	visitsStrays bool
 
 	// image is set while the file is that of one image.
 	image string
@@ -120,7 +94,11 @@ func (s *scanner) scan(ctx context.Context, name string) error {
 	}
 
 	s.image = s.imageOfFile(name)
-	err = s.scanFile(ctx, name)
+	return s.checkRows(s.scanFile(ctx, name))
+}
+
+// checkRows takes the error of scanning one table, and returns one if the table had no row about an image.
+func (s *scanner) checkRows(err error) error {
 	switch {
 	case err != nil || s.rows > 0:
 		return err
@@ -131,12 +109,14 @@ func (s *scanner) scan(ctx context.Context, name string) error {
 }
 
 func (s *scanner) imageOfFile(name string) string {
-	return s.Find(withoutExtension(filepath.Base(name)))
+	return s.Find(groundtruth.WithoutType(filepath.Base(name)))
 }
 
 func (s *scanner) scanFolder(ctx context.Context, dir string) error {
 	var others []string
-	hasFiles := false
+	// kinds has the folders and extensions of the images' files.
+	kinds := map[string]bool{}
+	kindOf := func(name string) string { return filepath.Join(filepath.Dir(name), records.Extension(name)) }
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || (!records.IsTable(name) && records.Extension(name) != ".txt") {
 			return err
@@ -146,16 +126,22 @@ func (s *scanner) scanFolder(ctx context.Context, dir string) error {
 			others = append(others, name)
 			return nil
 		}
-		hasFiles = true
+		kinds[kindOf(name)] = true
 		if err := s.scanFile(ctx, filepath.Join(dir, name)); err != nil {
 			return fmt.Errorf("%s: %w", humanize.Printable(name), err)
 		}
 		return nil
 	})
+
+	// Without such a file, its image would count as one on which the model has found nothing.
+	stray, hasStray := lists.First(others, func(name string) bool { return kinds[kindOf(name)] && filepath.Base(name) != "classes.txt" })
 	switch {
+	case err == nil && hasStray:
+		return fmt.Errorf("%s is named after none of the images: give each file its image's stem, "+
+			"and write other files into another folder", humanize.Printable(stray))
 	case err != nil || s.rows > 0:
 		return err
-	case hasFiles:
+	case len(kinds) > 0:
 		return errNoRows
 	case others == nil:
 		return errNoFiles
@@ -285,7 +271,10 @@ func (s *scanner) add(columns *layout, cells []value) (isOfImage bool, _ error) 
 		s.columns = columns.names
 	}
 	image := s.imageOf(columns, cells)
-	if image == "" {
+	switch {
+	case image == "" && s.visitsStrays:
+		return false, s.visit(row{layout: columns, cells: cells})
+	case image == "":
 		return false, nil
 	}
 	s.rows++
@@ -319,7 +308,8 @@ func (s *scanner) findFileColumn(columns *layout, cells []value) int {
 		return -1
 	}
 	for _, heading := range fileWords {
-		if i := slices.Index(columns.words, heading); slices.Contains(candidates, i) {
+		// Beside an unknown image_id, the column id has the IDs of the detections.
+		if i := slices.Index(columns.words, heading); slices.Contains(candidates, i) || (i >= 0 && heading == "imageid" && s.visitsStrays) {
 			return i
 		}
 	}

@@ -227,27 +227,22 @@ func (r *Reader) ResolveClasses(names []string, votes Votes, remarks *Remarks) m
 		return asNames.classes
 	}
 
-	best := candidates[0]
-	for _, other := range candidates {
-		if votes.Prefer(other.classes, best.classes) {
-			best = other
-		}
-	}
-	r.explainMeaning(best, candidates, votes, remarks)
+	best, possible := Choose(&votes, candidates, func(m meaning) map[string]string { return m.classes })
+	r.explainMeaning(best, possible, remarks)
 	return best.classes
 }
 
 // explainMeaning says how class numbers were read, and adds a doubt if another meaning remains possible.
-func (r *Reader) explainMeaning(best meaning, candidates []meaning, votes Votes, remarks *Remarks) {
+func (r *Reader) explainMeaning(best meaning, possible []meaning, remarks *Remarks) {
 	numbers := lists.SortedKeys(best.classes)
 	lists.SortBy(numbers, func(number string) int { return len(number) })
 	if best.source != "" {
 		remarks.Notef("The classes are numbered as in %s: %s is %s.", best.source, numbers[0], best.classes[numbers[0]])
 	}
 
-	for _, other := range candidates {
+	for _, other := range possible {
 		number, differs := lists.First(numbers, func(n string) bool { return best.classes[n] != other.classes[n] })
-		if differs && !r.Classes.IsStated && !votes.Prefer(best.classes, other.classes) {
+		if differs && !r.Classes.IsStated {
 			remarks.Doubtf("The class number %s is %s by %s, but %s by %s. %s",
 				number, best.classes[number], cmp.Or(best.source, "its name"),
 				other.classes[number], cmp.Or(other.source, "its name"), r.ClassesRemedy())

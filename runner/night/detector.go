@@ -8,7 +8,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"hone/api"
 	"hone/api/testset"
@@ -76,8 +75,7 @@ func (e *evaluator) detectInPhotographs(ctx context.Context, model steps.Model, 
 	for _, p := range photographs {
 		paths[filepath.Base(p.Path)] = p.Path
 	}
-	var reader predictions.Detector
-	reader.Find = predictions.ByName(lists.SortedKeys(paths))
+	reader := predictions.Detector{Images: predictions.NewImages(lists.SortedKeys(paths))}
 	boxes, err := e.readBoxes(ctx, model, path, paths, reader)
 	if err != nil {
 		return nil, e.doWithout(ctx, err)
@@ -102,28 +100,23 @@ func (e *evaluator) detectInFixedSet(ctx context.Context, model steps.Model, pat
 	if err != nil {
 		return "", err
 	}
-	reader := predictions.Detector{Objects: map[string][]annotation.Object{}, Categories: truth.Classes}
 	paths := map[string]string{}
-	byID := map[string]string{}
-	examples := map[string]groundtruth.Example{}
-	for i, example := range truth.Examples {
-		examples[filepath.Clean(truth.Path(i))] = example
-	}
+	nameOf := map[string]string{}
 	for name := range on.Classes {
 		paths[name] = filepath.Join(on.Path, name)
-		if example, isLabelled := examples[filepath.Clean(on.Original(name))]; isLabelled {
-			reader.Objects[name] = example.Objects
-			byID[example.ID] = name
-			byID[strings.TrimLeft(strings.TrimSuffix(name, filepath.Ext(name)), "0")] = name // Ultralytics turns 007 into 7
-		}
+		nameOf[filepath.Clean(on.Original(name))] = name
 	}
-	delete(byID, "")
-	byName := predictions.ByName(lists.SortedKeys(paths))
-	reader.Find = func(name string) string {
-		if file := byName(name); file != "" {
-			return file
+	reader := predictions.Detector{
+		Images:     predictions.NewImages(lists.SortedKeys(paths)),
+		Objects:    map[string][]annotation.Object{},
+		Categories: truth.Classes,
+	}
+	names := lists.Tabulate(len(truth.Examples), func(i int) string { return nameOf[truth.Path(i)] })
+	reader.Images.UseIDs(truth, names)
+	for i, name := range names {
+		if name != "" {
+			reader.Objects[name] = truth.Examples[i].Objects
 		}
-		return byID[name]
 	}
 
 	boxes, err := e.readBoxes(ctx, model, path, paths, reader)

@@ -25,10 +25,12 @@ type Classes struct {
 
 // Findings is the stored form of [hone/dataio/predictions.Findings], whose package is slow to link.
 type Findings struct {
-	HasClasses       bool           `json:",omitempty"`
-	AreScoresByClass bool           `json:",omitempty"`
-	Orders           []string       `json:",omitempty"`
-	Numbering        map[int]string `json:",omitempty"`
+	HasClasses        bool           `json:",omitempty"`
+	AreScoresByClass  bool           `json:",omitempty"`
+	Orders            []string       `json:",omitempty"`
+	Numbering         map[int]string `json:",omitempty"`
+	Reading           string         `json:",omitempty"`
+	IsLayoutConfirmed bool           `json:",omitempty"`
 }
 
 func (r Results) classesFile(day string) string { return filepath.Join(r.Dir, classesDir, day+".json") }

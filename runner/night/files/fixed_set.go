@@ -1,7 +1,6 @@
 package files
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -9,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/dataio/importing/folder"
+	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
 	"hone/internal/filetree"
 	"hone/internal/lists"
@@ -44,16 +43,9 @@ func LinkTests(set *realdata.Set, source, dir string) (*TestImages, error) {
 	}
 
 	images := &TestImages{Path: dir, Classes: map[string]string{}, originals: map[string]string{}}
-	stems := lists.Set(lists.Map(examples, func(e realdata.Example) string { return folder.Stem(e.Image) }))
-	for _, example := range examples {
-		name := path.Base(example.Image)
-		switch {
-		case len(stems) == len(examples):
-		case example.Class != "": // its folder would give the class away
-			name = fmt.Sprintf("test-%.8x%s", sha256.Sum256([]byte(example.Image)), path.Ext(name))
-		default: // the readers of detections and masks know a file by this name too
-			name = strings.ReplaceAll(example.Image, "/", "_")
-		}
+	names := groundtruth.FlatNames(examples)
+	for i, example := range examples {
+		name := names[i]
 		if err := linkExample(set, example, filepath.Join(dir, name)); err != nil {
 			return nil, fmt.Errorf("link the fixed set: %w", err)
 		}
