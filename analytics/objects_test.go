@@ -48,9 +48,9 @@ func TestObjectsOfAnExample(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(posted, want) {
 		t.Errorf("posted: got  %+v\nwant %+v (%v)", posted, want, err)
 	}
-	for n, rows := range [][]loop.Outcome{found("a/1", "z/"), found("a/1", "a/4"), found("b/2", "a/")} {
+	for n, rows := range [][]loop.Outcome{found("a/1", "z/"), found("a/4", "y/1"), found("x/2", "y/")} {
 		if got := countNew(t, v, s, &loop.PostRows{Post: post, Rows: rows}); got != n {
-			t.Errorf("%d of %+v were not posted, want %d", got, rows, n)
+			t.Errorf("%d of %+v are of new examples, want %d", got, rows, n)
 		}
 	}
 	for _, void := range posted.Repeated {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"hone/dataio/predictions"
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/internal/humanize"
@@ -35,7 +36,7 @@ type countedRow struct {
 
 // countColumn returns the column that says how many examples each row stands for, or "".
 func (r *reading) countColumn(ctx context.Context, table *tablefile.TableFile) string {
-	namesExamples := r.column(table, exampleField, sampleField, "id") != "" || r.column(table, fileHeadings...) != ""
+	namesExamples := r.column(table, exampleField, sampleField, "id") != "" || r.column(table, predictions.FileHeadings...) != ""
 	if namesExamples || r.column(table, correctField, predictionField) == "" {
 		return ""
 	}

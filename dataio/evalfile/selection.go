@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/dataio/predictions"
 	"hone/dataio/records"
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
@@ -89,7 +90,7 @@ func (r *reading) selectRows(ctx context.Context) error {
 }
 
 // nameHeadings name a column that may identify the examples.
-var nameHeadings = append([]string{exampleField, "id"}, fileHeadings...)
+var nameHeadings = append([]string{exampleField, "id"}, predictions.FileHeadings...)
 
 // keepRowsOfSet removes the rows from Output that a column such as split assigns to another set. A project ignores the
 // columns that it does not know, so the examples of the training would otherwise count as tests.
