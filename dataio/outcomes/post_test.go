@@ -2,6 +2,7 @@ package outcomes
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -143,5 +144,51 @@ func TestBatchesEndWithWholeRows(t *testing.T) {
 		if err != nil || size != int64(len(text)) || rows != 2 {
 			t.Errorf("got %d bytes in %d rows (%v), want %d bytes in 2 rows", size, rows, err, len(text))
 		}
+	}
+}
+
+// C22: an example's objects may span batches, and a job's rows replace those of earlier jobs.
+func TestAPushNeverReplacesObjectsThatItsDuplicateBatchesHave(t *testing.T) {
+	isStored := map[string]bool{}
+	// push returns the job of each batch that is stored.
+	push := func(objects ...string) (jobs []string) {
+		path := filepath.Join(t.TempDir(), "rows.ndjson")
+		var text strings.Builder
+		for _, object := range objects {
+			fmt.Fprintf(&text, `{"example":"e","object":%q}`+"\n", object)
+		}
+		if err := os.WriteFile(path, []byte(text.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+
+		send := func(_ context.Context, o api.OutcomesOptions, _ io.Reader) (api.Posted, error) {
+			if isStored[o.Key] {
+				return api.Posted{DuplicateOf: 1}, nil
+			}
+			isStored[o.Key] = true
+			jobs = append(jobs, o.Job)
+			return api.Posted{Accepted: 1}, nil
+		}
+		table := OutcomeTable{NDJSON: f, Rows: int64(len(objects)), Columns: map[string]string{"object": "box"}, batchRows: 1}
+		if _, err := table.Post(t.Context(), send, api.OutcomesOptions{Run: "r"}, func(int64) {}); err != nil {
+			t.Fatal(err)
+		}
+		return jobs
+	}
+
+	first := push("a", "b")
+	if len(first) != 2 || first[0] == "" || first[0] != first[1] {
+		t.Fatalf("the first push has the jobs %q", first)
+	}
+	if resumed := push("a", "b", "c"); !slices.Equal(resumed, []string{""}) {
+		t.Errorf("a push that continues it has the jobs %q", resumed)
+	}
+	if changed := push("x", "b", "c"); len(changed) != 3 || changed[2] == first[0] || changed[2] == "" {
+		t.Errorf("a push with another first batch has the jobs %q", changed)
 	}
 }

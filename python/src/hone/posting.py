@@ -256,7 +256,7 @@ class Posting:
         """Reads a response's body, and returns False if that is lost. The status alone acknowledges the rows."""
         try:
             posted = dict(json.loads(response.read(1 << 16)))
-        except (OSError, http.client.HTTPException, ValueError, TypeError):
+        except OSError, http.client.HTTPException, ValueError, TypeError:
             return False
 
         if batch.epochs:
@@ -281,7 +281,7 @@ class Posting:
         """
         content = ""  # in an unnamed run, the count below is thus a sequence number
         if self.name:
-            # An example's objects may span batches. A duplicate after a changed batch would leave its result incomplete.
+            # An example's objects may span batches. A duplicate after a changed batch would leave its result partial.
             if b'"object":' in body and not batch.epochs:
                 rows = (batch.task, batch.eval_set)
                 body = hashlib.sha256(self._object_digests.get(rows, b"") + body).digest()
