@@ -256,7 +256,7 @@ class Posting:
         """Reads a response's body, and returns False if that is lost. The status alone acknowledges the rows."""
         try:
             posted = dict(json.loads(response.read(1 << 16)))
-        except OSError, http.client.HTTPException, ValueError, TypeError:
+        except (OSError, http.client.HTTPException, ValueError, TypeError):
             return False
 
         if batch.epochs:
