@@ -61,6 +61,7 @@ func TestPostNDJSON(t *testing.T) {
 			t.Errorf("row %d: values %v, want %v", i+1, o.Values, want[i].Values)
 		}
 		o.Values, want[i].Values = nil, nil
+		want[i].Job = loop.UnknownJob
 		if !reflect.DeepEqual(o, want[i]) {
 			t.Errorf("row %d:\n got %+v\nwant %+v", i+1, o, want[i])
 		}
