@@ -38,8 +38,7 @@ func (s *Set) findClassDirs() {
 	}
 
 	for _, levels := range s.options.classLevels() {
-		isKey := lists.Set(lists.Map(levels, evidence.ClassKey))
-		isLevel := func(name string) bool { return isKey[evidence.ClassKey(name)] }
+		isLevel := evidence.NewClasses(nil /* renamed */, levels).Has
 		for parent, names := range children {
 			// In train/car and train/images, train is a split even if it is also a level.
 			classes := lists.Filter(names, func(name string) bool {

@@ -74,12 +74,27 @@ func (s *Set) addClasses(classes map[string]string) {
 	}
 }
 
+// ClassNames returns the classes of the examples and of their objects, sorted. s may be nil.
+func (s *Set) ClassNames() []string {
+	if s == nil {
+		return nil
+	}
+	isClass := map[string]bool{}
+	for i := range s.Examples {
+		isClass[s.Examples[i].Class] = true
+		for _, object := range s.Examples[i].Objects {
+			isClass[object.Class] = true
+		}
+	}
+	delete(isClass, "")
+	return lists.SortedKeys(isClass)
+}
+
 // compareWithFolders rejects a list that puts a file into the class of another folder.
 func (s *Set) compareWithFolders(listed, inFolders map[string]string) error {
-	isFolder := lists.Set(lists.Map(lists.SortedValues(inFolders), evidence.ClassKey))
+	folders := evidence.NewClasses(nil /* renamed */, lists.SortedValues(inFolders))
 	for _, file := range lists.SortedKeys(listed) {
-		key := evidence.ClassKey(listed[file])
-		if inFolders[file] != "" && isFolder[key] && key != evidence.ClassKey(inFolders[file]) {
+		if inFolders[file] != "" && folders.Has(listed[file]) && folders.Spell(listed[file]) != inFolders[file] {
 			return folder.Conflictf("the class of %s may be %q, by its folder, or %q, by %s: correct one",
 				file, inFolders[file], listed[file], s.Format)
 		}

@@ -24,9 +24,7 @@ type Classes struct {
 	// also applies to classes that have numbers as their names.
 	IsStated bool
 
-	names map[string]bool
-	// byKey has the names with each spelling, ignoring case and separators.
-	byKey map[string][]string
+	evidence.Classes
 }
 
 // Numbering gives each class a number.
@@ -65,16 +63,10 @@ func FolderNumberings(folders []string) []Numbering {
 	return []Numbering{InOrder("the sorted folders", sorted), InOrder("timm's order of the folders", natural)}
 }
 
-// Add adds classes, except for other spellings of those that were added before.
+// Add is [evidence.Classes.Add], for the cells of a table.
 func (c *Classes) Add(names ...string) {
-	if c.names == nil {
-		c.names = map[string]bool{}
-		c.byKey = map[string][]string{}
-	}
-	for _, name := range lists.Filter(names, func(name string) bool { return !c.Has(name) }) {
-		c.names[name] = true
-		c.byKey[classKey(name)] = lists.AppendUnique(c.byKey[classKey(name)], name)
-	}
+	c.Key = classKey
+	c.Classes.Add(names...)
 }
 
 var separators = regexp.MustCompile(`[\s_./-]`)
@@ -86,23 +78,6 @@ func classKey(name string) string {
 	}
 	return evidence.ClassKey(name)
 }
-
-// Spell returns the known spelling of a class, or else the name itself.
-func (c *Classes) Spell(name string) string {
-	if c.names[name] {
-		return name
-	}
-	if alike := c.byKey[classKey(name)]; len(alike) == 1 {
-		return alike[0]
-	}
-	return name
-}
-
-// Has reports whether a class is known, in any spelling.
-func (c *Classes) Has(name string) bool { return c.names[c.Spell(name)] }
-
-// Len returns the number of known classes.
-func (c *Classes) Len() int { return len(c.names) }
 
 // hasWord is like Has, except for numbers, which may be anything.
 func (c *Classes) hasWord(name string) bool { return !isNumber(name) && c.Has(name) }
@@ -221,7 +196,7 @@ func (r *Reader) ResolveClasses(names []string, votes Votes, remarks *Remarks) m
 		}
 	}
 	if candidates == nil {
-		if known == 0 && len(c.names) > 0 {
+		if known == 0 && c.Len() > 0 {
 			remarks.Warnf("The classes are numbers that fit no known order of the samples' classes. %s", r.ClassesRemedy())
 		}
 		return asNames.classes

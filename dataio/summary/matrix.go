@@ -74,8 +74,9 @@ func (r *Reader) findMatrix(t Table) *matrix {
 // matrixOf returns the matrix of the cells, without its totals. It returns nil unless the columns are mostly the same
 // classes as the rows, and all cells are counts or shares.
 func (r *Reader) matrixOf(rows, columns []string, cells Table) *matrix {
-	isRow := lists.Set(lists.Map(rows, classKey))
-	shared := lists.Count(columns, func(name string) bool { return isRow[classKey(name)] && !r.IsTotal(name) })
+	var ofRows Classes
+	ofRows.Add(rows...)
+	shared := lists.Count(columns, func(name string) bool { return ofRows.Has(name) && !r.IsTotal(name) })
 	if _, isRepeated := firstRepeated(rows); isRepeated || 2*shared < len(columns) {
 		return nil
 	}

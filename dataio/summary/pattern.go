@@ -97,7 +97,7 @@ func (r *Reader) placeholderExpression(name string, isEnclosed bool) string {
 		return `.+?`
 	}
 
-	classes := lists.Filter(lists.SortedKeys(r.Classes.names), separators.MatchString)
+	classes := lists.Filter(r.Classes.Names(), separators.MatchString)
 	lists.SortByDescending(classes, func(class string) int { return len(class) })
 	alternatives := lists.Map(classes, func(class string) string {
 		return `(?i:` + strings.Join(lists.Map(separators.Split(class, -1), regexp.QuoteMeta), `[ _./-]`) + `)\b`

@@ -3,7 +3,6 @@ package evidence
 import (
 	"slices"
 	"strings"
-	"unicode"
 
 	"hone/internal/lists"
 	"hone/loop/space"
@@ -45,36 +44,18 @@ func ClassFactor(s *space.Space, quotaBy string, labels []string) string {
 	return fitting[0]
 }
 
-// MatchClasses returns the index of each label among the levels, or -1. Case and separators are ignored, unless they
-// tell two levels apart: "Hex nut" matches hex_nut.
+// MatchClasses returns the index of each label among the levels, or -1, by [Classes.Spell].
 func MatchClasses(levels, labels []string) []int {
-	exact := map[string]int{}
-	similar := map[string][]int{}
+	classes := NewClasses(nil /* renamed */, levels)
+	indices := make(map[string]int, len(levels))
 	for i, level := range levels {
-		exact[level] = i
-		key := ClassKey(level)
-		similar[key] = append(similar[key], i)
+		indices[level] = i
 	}
 
 	return lists.Map(labels, func(label string) int {
-		if level, ok := exact[label]; ok {
+		if level, isLevel := indices[classes.Spell(label)]; isLevel {
 			return level
-		}
-		if found := similar[ClassKey(label)]; len(found) == 1 {
-			return found[0]
 		}
 		return -1
 	})
-}
-
-// ClassKey is equal for the spellings of a class. It lowers a name's case and removes its separators. A name without
-// letters keeps its sign and point, but 3.0 becomes 3. Stored rounds depend on this rule (I4).
-//
-// Distinct classes, such as a and A, may share a key, so compare exact names first, as [MatchClasses] does.
-func ClassKey(name string) string {
-	if !strings.ContainsFunc(name, unicode.IsLetter) {
-		return strings.TrimSuffix(name, ".0")
-	}
-	isSeparator := func(r rune) bool { return strings.ContainsRune(" _-./", r) }
-	return strings.Join(strings.FieldsFunc(strings.ToLower(name), isSeparator), "")
 }

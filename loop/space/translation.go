@@ -27,13 +27,7 @@ func NewTranslation(from, to *Space, between ...*Space) *Translation {
 	}
 
 	versions := append([]*Space{from, to}, between...)
-	factorRenames := renames{}
-	for _, s := range versions {
-		for i := range s.Factors {
-			factorRenames.add(s.Factors[i].Name, s.Factors[i].Was)
-		}
-	}
-
+	factorRenames := factorRenamesOf(versions)
 	t.factors = factorRenames.match(factorNames(from), factorNames(to))
 	for f := range from.Factors {
 		old := &from.Factors[f]
@@ -67,6 +61,43 @@ func factorNames(s *Space) []string {
 
 // renames links each name to its former and later names.
 type renames map[string][]string
+
+// RenamedLevels returns, by factor, the present name of each level for its other names in some versions of a space. The
+// last version is the present one, and a name that it uses keeps its meaning. A factor is listed under all its names.
+func RenamedLevels(versions ...*Space) map[string]map[string]string {
+	present := versions[len(versions)-1]
+	factorRenames := factorRenamesOf(versions)
+	byFactor := map[string]map[string]string{}
+	for i := range present.Factors {
+		factor := &present.Factors[i]
+		names := factorRenames.aliases(factor.Name)
+		links := levelRenames(versions, names)
+		isLevel := func(name string) bool { return factor.Level(name) >= 0 }
+
+		renamed := map[string]string{}
+		for name := range links {
+			if level, isFound := lists.First(links.aliases(name), isLevel); isFound && level != name {
+				renamed[name] = level
+			}
+		}
+		for _, name := range names {
+			if len(renamed) > 0 && (name == factor.Name || present.Factor(name) < 0) {
+				byFactor[name] = renamed
+			}
+		}
+	}
+	return byFactor
+}
+
+func factorRenamesOf(versions []*Space) renames {
+	r := renames{}
+	for _, s := range versions {
+		for i := range s.Factors {
+			r.add(s.Factors[i].Name, s.Factors[i].Was)
+		}
+	}
+	return r
+}
 
 // levelRenames collects the renamed levels of the factor that has had the given names.
 func levelRenames(versions []*Space, factorNames []string) renames {

@@ -24,17 +24,20 @@ func Agree(files fs.FS, a, b *Annotated) bool {
 			objects[i] = lists.Filter(picture.Objects, func(o annotation.Object) bool { return !o.Crowd })
 		}
 	}
-	return hasAll(objects[0], objects[1]) && hasAll(objects[1], objects[0])
+
+	classOf := func(o annotation.Object) string { return o.Class }
+	classes := evidence.NewClasses(nil /* renamed */, lists.Map(objects[0], classOf), lists.Map(objects[1], classOf))
+	return hasAll(objects[0], objects[1], classes) && hasAll(objects[1], objects[0], classes)
 }
 
 // hasAll reports whether each of the others is among some objects. Converters round and clip the boxes.
-func hasAll(objects, others []annotation.Object) bool {
+func hasAll(objects, others []annotation.Object, classes *evidence.Classes) bool {
 	isNear := func(a, b, size float64) bool { return math.Abs(a-b) <= 2+size/4 }
 	return !slices.ContainsFunc(others, func(a annotation.Object) bool {
 		return !slices.ContainsFunc(objects, func(b annotation.Object) bool {
 			hasPlace := isNear(a.Box.X, b.Box.X, a.Box.Width) && isNear(a.Box.Y, b.Box.Y, a.Box.Height)
 			hasSize := isNear(a.Box.Width, b.Box.Width, a.Box.Width) && isNear(a.Box.Height, b.Box.Height, a.Box.Height)
-			return hasPlace && hasSize && evidence.ClassKey(a.Class) == evidence.ClassKey(b.Class)
+			return hasPlace && hasSize && classes.Spell(a.Class) == classes.Spell(b.Class)
 		})
 	})
 }

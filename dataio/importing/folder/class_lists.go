@@ -132,10 +132,11 @@ func fullestList(candidates []classList) (classList, error) {
 
 	best := candidates[0]
 	for _, other := range candidates[1:] {
+		classes := evidence.NewClasses(nil /* renamed */, lists.SortedValues(best.names.Names), lists.SortedValues(other.names.Names))
 		for _, number := range sortedNumbers(other.names.Names) {
 			name := best.names.Names[number]
 			otherName := other.names.Names[number]
-			if name != "" && evidence.ClassKey(name) != evidence.ClassKey(otherName) {
+			if name != "" && classes.Spell(name) != classes.Spell(otherName) {
 				return classList{}, Conflictf("the class %s is %q in %s, but %q in %s: correct or remove one list",
 					number, name, best.file, otherName, other.file)
 			}

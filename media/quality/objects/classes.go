@@ -13,28 +13,32 @@ import (
 // All objects are then compared as one class.
 type Classes map[string]int
 
-// SharedClasses takes the class of each object. Case and separators do not matter.
+// SharedClasses takes the class of each object. People may spell a class in several ways, so only the generated
+// objects say which classes are distinct.
 func SharedClasses(generated, real []string) Classes {
-	isGenerated := lists.Set(lists.Map(generated, evidence.ClassKey))
-	shared := lists.Filter(lists.Map(real, evidence.ClassKey), func(key string) bool { return isGenerated[key] })
-	if len(shared) == 0 {
+	known := evidence.NewClasses(nil /* renamed */, generated)
+	spellings := lists.Filter(lists.SortedKeys(lists.Set(real)), known.Has)
+	if len(spellings) == 0 {
 		return nil
 	}
 
 	classes := Classes{}
-	for i, key := range lists.SortedKeys(lists.Set(shared)) {
-		classes[key] = i
+	for i, class := range lists.SortedKeys(lists.Set(lists.Map(spellings, known.Spell))) {
+		classes[class] = i
+	}
+	for _, spelling := range spellings {
+		classes[spelling] = classes[known.Spell(spelling)]
 	}
 	return classes
 }
 
 // Compares reports whether the objects of a class are compared.
 func (c Classes) Compares(class string) bool {
-	_, isShared := c[evidence.ClassKey(class)]
+	_, isShared := c[class]
 	return isShared || c == nil
 }
 
-func (c Classes) numberOf(o Object) int { return c[evidence.ClassKey(o.Class)] }
+func (c Classes) numberOf(o Object) int { return c[o.Class] }
 
 // ClassOf returns an object's class.
 func ClassOf(o Object) string { return o.Class }

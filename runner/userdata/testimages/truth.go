@@ -27,7 +27,8 @@ import (
 type Truth struct {
 	sets []*groundtruth.Set
 	// byPath has their files, by absolute path.
-	byPath map[string]*file
+	byPath  map[string]*file
+	classes map[*groundtruth.Set]*evidence.Classes
 }
 
 // file is an example of some evaluation data.
@@ -48,7 +49,7 @@ func truthOf(ws *workspace.Workspace, set string) *Truth {
 
 // ReadTruth leaves out a source that cannot be read, which the training's results have not needed.
 func ReadTruth(sources []string, options realdata.Options) *Truth {
-	t := &Truth{byPath: map[string]*file{}}
+	t := &Truth{byPath: map[string]*file{}, classes: map[*groundtruth.Set]*evidence.Classes{}}
 	for _, name := range sources {
 		source, err := groundtruth.Read(name, options)
 		if err != nil {
@@ -62,6 +63,7 @@ func ReadTruth(sources []string, options realdata.Options) *Truth {
 
 		set := groundtruth.NewSet(source)
 		t.sets = append(t.sets, set)
+		t.classes[set] = evidence.NewClasses(nil /* renamed */, source.ClassNames())
 		for i := range set.Examples {
 			t.byPath[resolved(set.Path(i))] = &file{set, i}
 		}
@@ -129,7 +131,7 @@ func (t *Truth) find(example Example) *file {
 	var fitting []*file
 	for _, set := range t.sets {
 		index, _ := set.Find(example.Name) // an ambiguous name refers to no example
-		if index >= 0 && (&file{set, index}).fits(example) {
+		if index >= 0 && (&file{set, index}).fits(example, t.classes[set]) {
 			fitting = append(fitting, &file{set, index})
 		}
 	}
@@ -140,9 +142,9 @@ func (t *Truth) find(example Example) *file {
 }
 
 // fits reports whether a file has an example's class, and the content of the file that the example's name may lead to.
-func (f *file) fits(example Example) bool {
+func (f *file) fits(example Example, classes *evidence.Classes) bool {
 	class := f.set.Examples[f.index].Class
-	if class != "" && example.Label != "" && evidence.ClassKey(class) != evidence.ClassKey(example.Label) {
+	if class != "" && example.Label != "" && classes.Spell(example.Label) != class {
 		return false
 	}
 	if _, err := os.Stat(example.Name); err != nil {
