@@ -74,6 +74,30 @@ type Label struct {
 	StartedFrom string `json:"started_from,omitempty" maxLength:"256" doc:"The model whose prediction the author has corrected"`
 }
 
+// WithClasses returns the label with spell applied to its class, and to that of each region of its annotation.
+func (l Label) WithClasses(spell func(class string) string) Label {
+	if l.Class != "" {
+		l.Class = spell(l.Class)
+	}
+
+	var regions []map[string]json.RawMessage
+	if json.Unmarshal(l.Annotation, &regions) != nil { // an annotation may be any JSON
+		return l
+	}
+	hasChanged := false
+	for _, region := range regions {
+		var class string
+		if json.Unmarshal(region["class"], &class) == nil && spell(class) != class {
+			region["class"], _ = json.Marshal(spell(class)) // a string always has an encoding
+			hasChanged = true
+		}
+	}
+	if hasChanged {
+		l.Annotation, _ = json.Marshal(regions) // they have just been decoded
+	}
+	return l
+}
+
 // LabelledItem is an example of a request, with its current label if it has one.
 type LabelledItem struct {
 	Label

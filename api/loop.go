@@ -162,6 +162,10 @@ type LoopEntry struct {
 	IsRemote    bool   `json:"remote,omitempty" doc:"The action was taken outside the project's folder, so the next command there deploys its model"`
 	At          string `json:"at,omitempty" format:"date-time" doc:"Set by the server"`
 	Steer
+
+	// A history of 0.8 records no successful deployment unless the project has on_promotion, and so lacks these fields.
+	IsPending    bool `json:"pending,omitempty" doc:"The promoted or restored model is in production only after an entry deployed"`
+	IsFolderOnly bool `json:"folder_only,omitempty" doc:"The deployment has not run on_promotion"`
 }
 
 // LoopChange is the body of POST /v1/loops/NAME.
@@ -174,12 +178,13 @@ type LoopChange struct {
 // LoopSummary describes a nightly loop today. The loop, its space and its model line have the same name.
 type LoopSummary struct {
 	Name       string       `json:"name" example:"signs-nightly"`
-	Production *NightModel  `json:"production,omitempty"`
+	Production *NightModel  `json:"production,omitempty" doc:"The model that was last deployed"`
+	Undeployed *NightModel  `json:"undeployed,omitempty" doc:"The promoted or restored model, while its deployment is due or has failed"`
 	Figure     *ModelFigure `json:"figure,omitempty" doc:"Production's result on recent photographs, or else that model's result on the fixed set"`
 	Last       *Night       `json:"last_night,omitempty"`
 	Labels     LoopLabels   `json:"labels,omitzero" required:"false"`
 	// AwaitsDeployment is set after a [LoopEntry] with IsRemote.
-	AwaitsDeployment bool `json:"awaits_deployment,omitempty" doc:"The project's folder does not have the model in production yet"`
+	AwaitsDeployment bool `json:"awaits_deployment,omitempty" doc:"No command in the project's folder has tried to deploy the model of a remote action"`
 
 	Why      string     `json:"why" doc:"Which model is in production, and why"`
 	Quality  string     `json:"quality" doc:"How good it is"`

@@ -37,6 +37,8 @@ type RowsHeader struct {
 	Assets     bool                `json:"assets,omitempty" doc:"Whether samples may contain assets"`
 	Blocks     bool                `json:"blocks,omitempty" doc:"Whether rows may have block_id and block_position"`
 	QuotaBy    string              `json:"quota_by,omitempty" doc:"The campaign's quota_by, if its space has changed"`
+
+	Renamed map[string]map[string]string `json:"renamed,omitempty" doc:"By factor, the name in the latest space for each former name of a level. The samples' files keep their former names"`
 }
 
 // RowFactor is one factor of the rows' space.

@@ -56,6 +56,14 @@ func (s *State) Translation(name string, from, to int) *space.Translation {
 	return space.NewTranslation(source, target, between...)
 }
 
+// RenamedLevels is [space.RenamedLevels] for all versions of a space. It returns nil if there is no such space.
+func (s *State) RenamedLevels(name string) map[string]map[string]string {
+	if len(s.spaces[name]) == 0 {
+		return nil
+	}
+	return space.RenamedLevels(lists.Map(s.spaces[name], func(v SpaceVersion) *loop.Space { return v.Space })...)
+}
+
 // TranslationOf returns the translation from a round's version of its space to another version.
 func (s *State) TranslationOf(round *loop.DecidedRound, to int) *space.Translation {
 	return s.Translation(round.Space, round.Round.SpaceVersion, to)

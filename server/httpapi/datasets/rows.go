@@ -54,6 +54,7 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 	if err != nil {
 		return nil, err
 	}
+	c.View(ctx, func(s *state.State) { x.renamed = s.RenamedLevels(x.space.Name) })
 	if err := c.addProvenance(ctx, x); err != nil {
 		x.close()
 		return nil, err
@@ -101,6 +102,8 @@ type expansion struct {
 	earlier   []*space.Translation
 	quotaBy   string
 	hasBlocks bool
+	// renamed is set only for the route of the rows.
+	renamed map[string]map[string]string
 	// page is the current page of an imported version's samples, read from view.
 	view route.Samples
 	page []loop.ImportedSample
@@ -268,6 +271,7 @@ func (x *expansion) header() api.RowsHeader {
 		Assets:     x.drawsAssets(),
 		Blocks:     slices.ContainsFunc(x.sources(), func(s *expansion) bool { return s.hasBlocks }),
 		QuotaBy:    x.quotaBy,
+		Renamed:    x.renamed,
 		Provenance: slices.ContainsFunc(x.sources(), func(s *expansion) bool { return s.provenanceIndex != nil }),
 	}
 
