@@ -1,6 +1,7 @@
 package labels
 
 import (
+	"fmt"
 	"runtime"
 	"slices"
 	"strings"
@@ -19,6 +20,7 @@ type listing struct {
 	open, all    []int
 	asksForBoxes bool
 	comparisons  []comparison // by position
+	renamed      renaming
 }
 
 // page returns the examples that a filter selects, and the counts of the lists.
@@ -55,7 +57,7 @@ func (l *listing) page(f *api.LabelFilter) ([]api.LabelledItem, *api.LabelPage) 
 }
 
 func (l *listing) item(position int) api.LabelledItem {
-	return itemOf(&l.Examples[position], l.asksForBoxes)
+	return l.renamed.inItem(itemOf(&l.Examples[position], l.asksForBoxes))
 }
 
 // matcher returns the test of a filter's words and answer.
@@ -102,6 +104,7 @@ type comparisonInputs struct {
 	labels                      int
 	labelledAt                  int64
 	hasPrediction, asksForBoxes bool
+	renamed                     string
 }
 
 // comparisonCache keeps the comparisons of each space, because matching the boxes of a year's answers is too slow for
@@ -112,12 +115,13 @@ type comparisonCache struct {
 }
 
 // update returns a comparison for each example of a space. Those at the given positions are current.
-func (c *comparisonCache) update(l *state.Labelling, positions []int, asksForBoxes bool) []comparison {
+func (c *comparisonCache) update(l *state.Labelling, positions []int, asksForBoxes bool, renamed renaming) []comparison {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	all := make([]comparison, len(l.Examples)) // other requests may be reading the stored slice
 	copy(all, c.bySpace[l.Space])
+	described := fmt.Sprint(renamed)
 	var outdated []int
 	for _, position := range positions {
 		example := &l.Examples[position]
@@ -127,14 +131,14 @@ func (c *comparisonCache) update(l *state.Labelling, positions []int, asksForBox
 			continue
 		}
 
-		inputs := comparisonInputs{len(example.Labels), label.At, example.Prediction != nil, asksForBoxes}
+		inputs := comparisonInputs{len(example.Labels), label.At, example.Prediction != nil, asksForBoxes, described}
 		if all[position].inputs != inputs {
 			all[position] = comparison{inputs: inputs}
 			outdated = append(outdated, position)
 		}
 	}
 	lists.ParallelFor(runtime.GOMAXPROCS(0))(len(outdated), func(i int) {
-		all[outdated[i]].compare(&l.Examples[outdated[i]])
+		all[outdated[i]].compare(&l.Examples[outdated[i]], renamed)
 	})
 
 	if c.bySpace == nil {
@@ -145,17 +149,17 @@ func (c *comparisonCache) update(l *state.Labelling, positions []int, asksForBox
 }
 
 // compare takes an answered example. As in a loop's figure, "none of these" is a failure of a classifier.
-func (c *comparison) compare(example *state.Example) {
+func (c *comparison) compare(example *state.Example, renamed renaming) {
 	label := example.Current()
 	if !c.inputs.asksForBoxes {
-		c.classes = []string{label.Class}
+		c.classes = []string{renamed.present(label.Class)}
 		c.isCompared = example.Prediction != nil && label.Annotation == ""
-		c.isWrong = c.isCompared && (label.None() || label.Class != example.Prediction.Class)
+		c.isWrong = c.isCompared && (label.None() || c.classes[0] != renamed.present(example.Prediction.Class))
 		return
 	}
 
 	item := api.LabelledItem{Label: labelOf(example.Name, label), Prediction: predictionOf(example, true /* boxes */)}
-	boxes := report.MarkBoxes(&item)
+	boxes := report.MarkBoxes(new(renamed.inItem(item)))
 	for _, counts := range boxes.Classes {
 		if counts.True > 0 {
 			c.classes = append(c.classes, counts.Class)

@@ -150,6 +150,8 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 	if in.Expired || len(request.Examples) == 0 { // the answers of an empty queue can still be corrected
 		out.Classes = listed.Classes
 	}
+	renamed := c.renamingOf(ctx, labelling, request.Dataset)
+	out.Classes = renamed.inList(out.Classes)
 
 	if in.List != "" {
 		all := listing{
@@ -157,7 +159,8 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 			open:         openPositions(labelling, request, now),
 			all:          listed.Examples,
 			asksForBoxes: out.Boxes,
-			comparisons:  c.comparisons.update(labelling, listed.Examples, out.Boxes),
+			comparisons:  c.comparisons.update(labelling, listed.Examples, out.Boxes, renamed),
+			renamed:      renamed,
 		}
 		out.Examples, out.Page = all.page(&in.LabelFilter)
 		return out, nil
@@ -165,7 +168,7 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 
 	for _, position := range listed.Examples {
 		if example := &labelling.Examples[position]; example.Name != "" { // an erased example has no name
-			out.Examples = append(out.Examples, itemOf(example, out.Boxes))
+			out.Examples = append(out.Examples, renamed.inItem(itemOf(example, out.Boxes)))
 		}
 	}
 	return out, nil
