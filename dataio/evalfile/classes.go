@@ -93,6 +93,7 @@ func (r *reading) noteGroundTruth(truth *groundtruth.Set) {
 
 func (r *reading) useFactor(factor *loop.Factor) {
 	r.reader.Classes.Factor = factor.Name
+	r.reader.Classes.Rename(space.RenamedLevels(r.space)[factor.Name])
 	r.reader.Classes.Add(space.LevelNames(factor)...)
 }
 
