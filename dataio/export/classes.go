@@ -90,14 +90,14 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 
 	// The server numbers the classes. If it rejects the request, fall back to the local order.
 	local := e.orderClasses(found)
-	declared := cmp.Or(e.validation, e.options.Numbering.declared(e.options.Format, firstID))
+	declared := cmp.Or(e.renaming.inValidation(e.validation), e.options.Numbering.declared(e.options.Format, firstID))
 	if declared != nil {
 		local = inDeclaredOrder(local, respell(declared.names(), lists.SortedKeys(found)))
 	}
 	isDeclared := declared != nil && declared.file != ""
 	space := humanize.Unversioned(e.header.Space)
 	var err error
-	index.classes, err = e.client.RegisterClasses(ctx, space, local)
+	index.classes, err = e.registerClasses(ctx, space, local)
 	_, isProblem := errors.AsType[*api.Problem](err)
 	rejected := isProblem && !errors.Is(err, loop.ErrUnavailable) // an outage is a Problem too, but may pass
 	if rejected && !isDeclared {
@@ -235,7 +235,7 @@ func (e *Export) orderClasses(found map[string]*loop.ObjectClass) (classes []loo
 	})
 
 	for _, f := range e.header.Factors {
-		levels := e.header.Levels[f.Name]
+		levels := lists.Map(e.header.Levels[f.Name], e.renaming.present)
 		isNotLevel := func(class string) bool { return !slices.Contains(levels, class) }
 		if len(names) > 0 && !slices.ContainsFunc(names, isNotLevel) {
 			names = levels

@@ -80,6 +80,8 @@ type Head struct {
 	RecordKeys bool `json:"record_keys,omitempty"`
 	// TrainFolder is set if the classes of an image folder are in train, beside val.
 	TrainFolder bool `json:"train_folder,omitempty"`
+	// Renamed lists the classes that have another name than in the samples' own files.
+	Renamed string `json:"renamed,omitempty"`
 }
 
 func (h *Head) describeOrder() string {

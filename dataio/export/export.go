@@ -148,6 +148,7 @@ type Export struct {
 	// quotaBy is that key of the campaign. classFactor is nil until a sample has needed it for its class.
 	quotaBy     string
 	classFactor *string
+	renaming    renaming
 	defects     defects
 	// askedAboutMask is used by the first mask whose values are in doubt, and notedMask by the first in slight doubt.
 	askedAboutMask, notedMask sync.Once
@@ -159,7 +160,7 @@ type Export struct {
 }
 
 // Open creates and locks the directory and reads the state of any earlier attempt. It queries the server only for
-// ShardBy and the licences of assets. If the directory contains anything else, or another export has locked it, Open
+// ShardBy, the licences of assets and renamed classes. If the directory contains anything else, or another export has locked it, Open
 // returns loop.ErrConflict and leaves it unchanged.
 func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*Export, error) {
 	if err := o.Validate(); err != nil {
@@ -197,6 +198,14 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 		ShardBy:       o.ShardBy,
 	}
 
+	e := &Export{client: client, dataset: d, options: o, erased: erased, leftOut: leftOut, assets: assets}
+	if hasFilePerSample := formats[o.Format].finish != nil; hasFilePerSample { // the other formats have the samples' own files
+		head.Renamed, err = e.loadRenaming(ctx)
+		if err != nil {
+			return nil, err
+		}
+	}
+
 	var destination *target
 	if o.Remote != nil {
 		destination, err = openRemote(ctx, o, head)
@@ -213,15 +222,8 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 		gitignore.All(destination.metadataDir)
 	}
 
-	return &Export{
-		client:  client,
-		dataset: d,
-		options: o,
-		target:  destination,
-		erased:  erased,
-		leftOut: leftOut,
-		assets:  assets,
-	}, nil
+	e.target = destination
+	return e, nil
 }
 
 // samples returns the number of samples to export.

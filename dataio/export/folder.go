@@ -39,6 +39,8 @@ type Folder struct {
 	ClassFactor string
 	// Levels are that factor's levels, sorted. Each gets a folder, even while it has no sample.
 	Levels []string
+	// Renamed has the present name for each former name of a class. It applies to samples, real examples and val.
+	Renamed map[string]string
 	// Warn is told of defective samples, and of classes that a reader would get wrong.
 	Warn func(warning string)
 	// Validation, if set, is the absolute path of the user's own data. val leads to copies of them.
@@ -74,6 +76,7 @@ type Folder struct {
 	// real has the validation data once they have been read. isConverted is set if the trainer gets a converted copy.
 	real        *realdata.Set
 	isConverted bool
+	renaming    renaming
 }
 
 // folderSample is a sample that has been written.
@@ -145,6 +148,10 @@ func (f *Folder) prepare() error {
 // Update makes the folder hold exactly the samples of a version, NAME@VERSION, and of the Further ones. The first call
 // replaces whatever the folder has, unless it IsLasting.
 func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string, progress Progress) error {
+	if err := f.loadValidation(); err != nil {
+		return err
+	}
+	f.renaming = newRenaming(f.Renamed, f.Levels, f.real.ClassNames())
 	if err := f.prepare(); err != nil {
 		return err
 	}
@@ -199,9 +206,6 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 		f.warnOfMasks(keys)
 	}
 
-	if err := f.loadValidation(); err != nil {
-		return err
-	}
 	err = f.complete(ctx, e, keys)
 	if err == nil && f.HoldsOut {
 		err = f.holdOut()
@@ -296,6 +300,7 @@ func (f *Folder) newExport(client *api.Client, header api.RowsHeader, progress P
 	e.target.head.Dataset = header.Dataset
 	e.target.head.Format = f.Format
 	e.quotaBy = f.ClassFactor
+	e.renaming = f.renaming
 	e.warn = f.Warn
 	e.isForTraining = true
 	e.hasLabelsAlone = f.hasLabelsAlone()

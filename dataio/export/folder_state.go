@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"time"
 
+	"hone/internal/lists"
 	"hone/internal/rescue"
 	"hone/loop"
 )
@@ -42,7 +43,11 @@ type savedSample struct {
 func (f *Folder) statePath() string { return filepath.Join(f.Dir+aboutSuffix, stateFile) }
 
 func (f *Folder) layout() string {
-	return fmt.Sprint(f.Format, " ", f.ClassFactor, " ", f.Validation != "", f.Reading.Masks)
+	layout := fmt.Sprint(f.Format, " ", f.ClassFactor, " ", f.Validation != "", f.Reading.Masks)
+	for _, former := range lists.SortedKeys(f.Renamed) {
+		layout += fmt.Sprintf(" %q %q", former, f.renaming.present(former))
+	}
+	return layout
 }
 
 // walkFiles visits the folder's regular files. It follows no link, and so leaves out the validation data.

@@ -215,6 +215,9 @@ func (w *imageWriter) addPicture(row *api.Row, annotated *annotation.Picture, im
 		Outside:    annotated.OutOfBounds,
 	}
 	record.boxPoints()
+	for i := range record.Objects { // boxPoints has copied them
+		record.Objects[i].Class = w.e.renaming.present(record.Objects[i].Class)
+	}
 
 	w.files = append(w.files, pendingFile{
 		path:      filepath.Join(w.e.target.imageRoot(), record.File),

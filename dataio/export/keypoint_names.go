@@ -74,14 +74,18 @@ func fitPoints(objects []annotation.Object, generated []loop.ObjectClass) (fitte
 // classOfPoints returns the generated class with keypoints that an object with keypoints belongs to, or nil. isPart is
 // set if the object is only one of its several points.
 func classOfPoints(o *annotation.Object, generated []loop.ObjectClass) (_ *loop.ObjectClass, isPart bool) {
-	isAlike := func(name string) bool { return evidence.ClassKey(name) == evidence.ClassKey(o.Class) }
-	named := lists.Filter(generated, func(c loop.ObjectClass) bool { return isAlike(c.Name) })
-	if len(named) > 1 {
-		named = lists.Filter(named, func(c loop.ObjectClass) bool { return c.Name == o.Class })
+	if len(o.Order) == 0 {
+		return nil, false
+	}
+
+	var named []loop.ObjectClass
+	names := lists.Map(generated, func(c loop.ObjectClass) string { return c.Name })
+	if i := evidence.MatchClasses(names, []string{o.Class})[0]; i >= 0 {
+		named = generated[i : i+1]
 	}
 	isSinglePoint := len(o.Order) == 1 && !o.HasArea()
 	if named == nil && isSinglePoint {
-		hasPoint := func(c loop.ObjectClass) bool { return slices.ContainsFunc(c.Keypoints, isAlike) }
+		hasPoint := func(c loop.ObjectClass) bool { return evidence.NewClasses(nil /* renamed */, c.Keypoints).Has(o.Class) }
 		named = lists.Filter(generated, hasPoint)
 		isPart = len(named) == 1 && len(named[0].Keypoints) > 1
 	}
@@ -89,7 +93,7 @@ func classOfPoints(o *annotation.Object, generated []loop.ObjectClass) (_ *loop.
 		named = generated
 	}
 
-	if len(o.Order) == 0 || len(named) != 1 || len(named[0].Keypoints) == 0 {
+	if len(named) != 1 || len(named[0].Keypoints) == 0 {
 		return nil, false
 	}
 	return &named[0], isPart

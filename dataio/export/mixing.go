@@ -18,6 +18,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/media/annotation"
 )
 
@@ -171,7 +172,7 @@ func (m *mixer) matchClasses() error {
 		return m.checkClassesOfRows()
 	}
 	generated := m.presentClasses()
-	known := sortedUnion(generated, m.Levels)
+	known := evidence.NewClasses(nil /* renamed */, generated, m.Levels, lists.Map(m.real.ClassNames(), m.e.renaming.present))
 	m.generated = m.generatedClasses()
 	ofExamples, err := m.realClasses()
 	if err != nil {
@@ -179,7 +180,7 @@ func (m *mixer) matchClasses() error {
 	}
 	m.spelling = map[string]string{}
 	for _, class := range ofExamples { // one at a time, because people spell a class in several ways
-		m.spelling[class] = respell([]string{class}, known)[0]
+		m.spelling[class] = known.Spell(m.e.renaming.present(class))
 	}
 	classes := sortedUnion(lists.SortedValues(m.spelling), nil)
 

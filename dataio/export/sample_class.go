@@ -18,21 +18,27 @@ import (
 // classOf returns a sample's class, or "". stated is that of its own file, which takes precedence over its scenario.
 func (e *Export) classOf(row *api.Row, stated string) string {
 	if stated != "" {
-		return stated
+		return e.renaming.present(stated)
 	}
 	if e.classFactor == nil {
 		e.classFactor = new(e.chooseClassFactor())
 	}
-	return trainingdata.ClassOfScenario(&row.Described, *e.classFactor)
+	return e.renaming.present(trainingdata.ClassOfScenario(&row.Described, *e.classFactor))
 }
 
-// chooseClassFactor returns the factor or derived label that is the class, and warns if another may be meant.
+// classFactorOf returns the factor or derived label that is the class of a version's rows, or "".
+func (e *Export) classFactorOf(header *api.RowsHeader) string {
+	names := slices.Concat(factorNames(header), header.Labels)
+	return space.ClassFactor(space.ClassForTraining, cmp.Or(header.QuotaBy, e.quotaBy), func(name string) bool {
+		return slices.Contains(names, name)
+	})
+}
+
+// chooseClassFactor is like classFactorOf, and warns if another may be meant.
 func (e *Export) chooseClassFactor() string {
 	quotaBy := cmp.Or(e.header.QuotaBy, e.quotaBy)
 	names := slices.Concat(factorNames(&e.header), e.header.Labels)
-	chosen := space.ClassFactor(space.ClassForTraining, quotaBy, func(name string) bool {
-		return slices.Contains(names, name)
-	})
+	chosen := e.classFactorOf(&e.header)
 
 	other, hasOther := lists.First(names, func(name string) bool {
 		return name != chosen && space.MayBeClass(name, quotaBy)

@@ -192,6 +192,9 @@ func (t *target) checkHead(existing Head) error {
 		return loop.Conflict("--to",
 			"%s does not leave out the same withdrawn samples of %s; delete it and %s, and export again",
 			t.displayName, existing.Dataset, t.metadataDir)
+	case existing.Renamed != t.head.Renamed:
+		return loop.Conflict("--to", "%s holds an export from before the space renamed a class; choose another directory",
+			t.displayName)
 	case existing.TrainFolder != t.head.TrainFolder:
 		return loop.Conflict("--to", "%s holds an export without the folders train and val; choose another directory",
 			t.displayName)

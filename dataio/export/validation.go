@@ -97,13 +97,7 @@ func withKeypointOrder(class loop.ObjectClass, validation []string) (_ loop.Obje
 
 // respell returns the validation classes in the samples' spelling. Distinct classes of either side stay distinct.
 func respell(validation, generated []string) []string {
-	names := slices.Clone(validation)
-	for i, match := range evidence.MatchClasses(generated, validation) {
-		if match >= 0 && !slices.Contains(names, generated[match]) {
-			names[i] = generated[match]
-		}
-	}
-	return names
+	return lists.Map(validation, evidence.NewClasses(nil /* renamed */, generated, validation).Spell)
 }
 
 // missingFrom returns those of the others that are not among the classes.
@@ -152,7 +146,7 @@ func (f *Folder) completeClassFolders(generated []string) error {
 	if f.Validation != "" {
 		folders = f.validationFolders()
 	}
-	validation := respell(folders, generated)
+	validation := respell(lists.Map(folders, f.renaming.present), generated)
 
 	// Folders such as images and labels are no classes, and are left as they are.
 	sharesClass := slices.ContainsFunc(generated, func(class string) bool { return slices.Contains(validation, class) })

@@ -107,7 +107,7 @@ func (f *Folder) convertListedClasses(generated []string) error {
 	}
 
 	listed := lists.SortedKeys(lists.Set(lists.Map(set.Examples, func(e realdata.Example) string { return e.Class })))
-	spelled := respell(listed, generated)
+	spelled := respell(lists.Map(listed, f.renaming.present), generated)
 	if warning := compareClasses(generated, spelled); warning != "" {
 		f.Warn(warning)
 	}

@@ -23,6 +23,7 @@ func (e *Export) finishWithValidation(ctx context.Context) error {
 		Warn:       e.warn,
 		Validation: e.options.Validation,
 		Reading:    e.options.Reading,
+		renaming:   e.renaming,
 	}
 	if err := f.loadValidation(); err != nil {
 		return err
@@ -31,7 +32,7 @@ func (e *Export) finishWithValidation(ctx context.Context) error {
 	if hasObjects(f.Format) {
 		trained := e.options.Numbering.declared(f.Format, 0)
 		e.validation = f.readValidation(cmp.Or(trained, &validationSet{}).classes)
-		if err := e.validation.addTrained(trained); err != nil {
+		if err := e.validation.addTrained(trained, e.renaming); err != nil {
 			return err
 		}
 	}
@@ -74,12 +75,12 @@ func removeLinks(path string) {
 }
 
 // addTrained adds the classes that only the training had, which may be nil. It fails if the two number one differently.
-func (v *validationSet) addTrained(trained *validationSet) error {
+func (v *validationSet) addTrained(trained *validationSet, r renaming) error {
 	if trained == nil {
 		return nil
 	}
 
-	names := respell(v.names(), trained.names())
+	names := respell(r.inValidation(v).names(), trained.names())
 	ids := v.ids
 	for i, class := range trained.classes {
 		position := slices.Index(ids, trained.ids[i])

@@ -24,6 +24,8 @@ type Night struct {
 	// Dataset has tonight's round, and Further the other samples. Answers has the labels, for the lineage alone.
 	Dataset          string
 	Further, Answers []string
+	// Renamed is [export.Folder].Renamed, by all versions of the loop's space.
+	Renamed map[string]string
 	// Production is {production}, or "".
 	Production string
 	// SetVersion numbers the editions of the project's evaluation data.
@@ -49,6 +51,7 @@ func (n *Night) IsFinished(j project.Job) bool { return project.Exists(n.marker(
 func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 	folder := t.newFolder(filepath.Dir(n.Dir), j)
 	folder.Further = n.Further
+	folder.Renamed = n.Renamed
 	folder.HoldsOut = n.HoldsOut
 	folder.IsLasting = true
 	folder.Guess = n.Guess

@@ -86,6 +86,7 @@ func (t *Runner) newFolder(dir string, j project.Job) *export.Folder {
 		TestMasks:   t.TestMasks,
 	}
 	folder.Levels = drawnLevels(&t.Space, folder.ClassFactor)
+	folder.Renamed = loopspace.RenamedLevels(&t.Space)[folder.ClassFactor]
 	if t.Script.Validation != "" {
 		folder.Validation, _ = filepath.Abs(t.Script.Validation) // the working directory was found above
 	}
