@@ -108,8 +108,8 @@ func TestAClassVanishesWhateverTheScaleOfTheScores(t *testing.T) {
 		want  []Vanishing
 	}{
 		"lower scores":             {marks(0.09, 0.08), nil},
-		"bolts under the clutter":  {marks(0.9, 0.1), []Vanishing{{"bolt", 12, 0}}},
-		"no detections":            {nil, []Vanishing{{"bolt", 12, 0}, {"nut", 12, 0}}},
+		"bolts under the clutter":  {marks(0.9, 0.1), []Vanishing{{"bolt", 12, 0, 0.5}}},
+		"no detections":            {nil, []Vanishing{{"bolt", 12, 0, 0.5}, {"nut", 12, 0, 0.5}}},
 		"one score for everything": {marks(0, 0), nil},
 	} {
 		if got := Vanished(old, c.fresh, 0.5, false /* hasLabels */); !slices.Equal(got, c.want) {

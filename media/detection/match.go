@@ -94,6 +94,19 @@ type Image struct {
 	Objects []annotation.Object
 }
 
+// WithClasses returns a copy of an image with spell applied to each class. Scoring compares the classes exactly.
+func (m Image) WithClasses(spell func(class string) string) Image {
+	m.Found = slices.Clone(m.Found)
+	m.Objects = slices.Clone(m.Objects)
+	for i := range m.Found {
+		m.Found[i].Class = spell(m.Found[i].Class)
+	}
+	for i := range m.Objects {
+		m.Objects[i].Class = spell(m.Objects[i].Class)
+	}
+	return m
+}
+
 // Mark is a detection without its box.
 type Mark struct {
 	Class string

@@ -12,11 +12,13 @@ const (
 type Vanishing struct {
 	Class    string
 	Had, Has int
+	// Share is that of the class among the old detections.
+	Share float64
 }
 
 // Vanished returns the classes that a new detector has lost, on the same images as an old one. It takes the old detections
 // from a threshold on, and as many of the best new ones, because two models' scores have different scales. With labels,
-// only hits count.
+// only hits count. Without labels, the old detections may have been false, which the caller must rule out.
 func Vanished(old, fresh []Scored, threshold float64, hasLabels bool) (lost []Vanishing) {
 	confident := lists.Filter(marksOf(old), func(m Mark) bool { return m.Score >= threshold })
 	best := marksOf(fresh)
@@ -42,7 +44,8 @@ func Vanished(old, fresh []Scored, threshold float64, hasLabels bool) (lost []Va
 	has := count(best)
 	for _, class := range lists.SortedKeys(had) {
 		if had[class] >= minOfClass && has[class]*keptOneIn < had[class] {
-			lost = append(lost, Vanishing{Class: class, Had: had[class], Has: has[class]})
+			share := float64(had[class]) / float64(len(confident))
+			lost = append(lost, Vanishing{Class: class, Had: had[class], Has: has[class], Share: share})
 		}
 	}
 	return lost

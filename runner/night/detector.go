@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"hone/api"
@@ -16,7 +17,6 @@ import (
 	"hone/dataio/predictions"
 	"hone/internal/filetree"
 	"hone/internal/lists"
-	"hone/loop/evidence"
 	"hone/media/annotation"
 	"hone/media/detection"
 	"hone/media/imagefile"
@@ -126,12 +126,16 @@ func (e *evaluator) detectInFixedSet(ctx context.Context, model steps.Model, pat
 		return byID[name]
 	}
 
-	boxes, err := e.readBoxes(ctx, model, path, paths, reader)
+	boxes, err := e.readBoxes(ctx, model, path, paths, e.withTrainedNames(model, reader))
 	if err != nil {
 		return "", err
 	}
+	spell := e.asInFixedSet()
+	for name, found := range boxes.ByImage {
+		boxes.ByImage[name] = detection.Image{Found: found}.WithClasses(spell).Found
+	}
 	images := lists.Map(lists.SortedKeys(reader.Objects), func(name string) detection.Image {
-		return detection.Image{Found: boxes.ByImage[name], Objects: reader.Objects[name]}
+		return detection.Image{Found: boxes.ByImage[name], Objects: reader.Objects[name]}.WithClasses(e.classes.Spell)
 	})
 	stored := storedDetections{Detections: *plan.NewDetections(images), Key: e.detectionsKey(model.Night, on.edition)}
 	stored.Model = model.Night.Model.Name
@@ -148,7 +152,7 @@ func (e *evaluator) detectInFixedSet(ctx context.Context, model steps.Model, pat
 // storedDetections is the file with a model's results on the fixed set.
 type storedDetections struct {
 	plan.Detections
-	// Key identifies the model, the set and the command predict.
+	// Key identifies the model, the set, the command predict and the renamed classes.
 	Key string
 	// Errors are those of Model on an Edition of the set, for the web UI.
 	Model   string
@@ -157,7 +161,7 @@ type storedDetections struct {
 }
 
 func (e *evaluator) detectionsKey(night *api.Night, edition int) string {
-	return project.DigestOfValues(night.Model.SHA256, edition, e.ws.EvaluationDigest(), e.commandDigest())
+	return project.DigestOfValues(night.Model.SHA256, edition, e.ws.EvaluationDigest(), e.commandDigest(), e.classes.renamed)
 }
 
 func (e *evaluator) Detections(ctx context.Context, model steps.Model, edition int) (*plan.Detections, error) {
@@ -193,8 +197,7 @@ func (e *evaluator) shapesError(path string) error {
 		"keypoints, or COCO's results. Or remove the key predict: each model then waits for a person", predictions.ErrShapes))
 }
 
-// draftsOf returns the predictions of a label request, by example. They have the offered classes in their spelling, and no
-// box of another class.
+// draftsOf returns the predictions of a label request, by example. They have no box of a class that is not offered.
 func draftsOf(photographs plan.Log, examples, offered []string) map[string]api.Prediction {
 	// A request's body has up to 4 MiB, and the server refuses the boxes of a model that has diverged.
 	const maxBoxes, maxExtent, maxClassBytes = 20_000, 1e6, 256
@@ -210,17 +213,12 @@ func draftsOf(photographs plan.Log, examples, offered []string) map[string]api.P
 		draft := api.Prediction{Model: p.Draft.Model}
 		if class := p.Draft.Class; api.ValidExample(class) && len(class) <= maxClassBytes {
 			draft.Class = class
-			if i := evidence.MatchClasses(offered, []string{class})[0]; i >= 0 {
-				draft.Class = offered[i]
-			}
 		}
-		classes := lists.Map(p.Draft.Boxes, func(d detection.Detection) string { return d.Class })
-		for j, class := range evidence.MatchClasses(offered, classes) {
-			d := p.Draft.Boxes[j]
+		for _, d := range p.Draft.Boxes {
 			extent := max(math.Abs(d.Box.X), math.Abs(d.Box.Y), d.Box.Width, d.Box.Height)
-			if class >= 0 && d.Box.Width*d.Box.Height > 0 && extent <= maxExtent {
+			if slices.Contains(offered, d.Class) && d.Box.Width*d.Box.Height > 0 && extent <= maxExtent {
 				box := [4]float64{d.Box.X, d.Box.Y, d.Box.Width, d.Box.Height}
-				draft.Boxes = append(draft.Boxes, api.PredictedBox{Class: offered[class], Box: box, Score: d.Score})
+				draft.Boxes = append(draft.Boxes, api.PredictedBox{Class: d.Class, Box: box, Score: d.Score})
 			}
 		}
 		drafts[examples[i]] = draft
