@@ -34,7 +34,7 @@ func deployRemoteActions(ctx context.Context, client *api.Client, stderr io.Writ
 		}
 
 		// A failure that the history has recorded is awaited no longer, so the next action need not wait.
-		fmt.Fprintf(stderr, "the model in production is not deployed: %v\n", err)
+		fmt.Fprintf(stderr, "the chosen model is not deployed: %v\n", err)
 		if isAwaited() {
 			wait.Sleep(ctx, afterRefusal)
 		}

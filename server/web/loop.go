@@ -100,7 +100,7 @@ func loadLoop(r *request) (page, error) {
 		v.Actions = l.actions()
 	}
 	if l.LoopSummary.Production != nil {
-		v.Fixed = l.FixedFigure(l.Standing.Production())
+		v.Fixed = l.FixedFigure(l.Deployed())
 	}
 	if l.Figure != nil && l.Figure.Random {
 		v.Recent = l.Figure

@@ -19,9 +19,9 @@ func (r *request) canSteer(l *nightlyLoop) bool {
 	return r.can(api.RoleTuner) && r.owns("space", l.Name, "")
 }
 
-// productionName returns the name of the history's model in production, or "".
-func (l *nightlyLoop) productionName() string {
-	if n := l.Standing.Production(); n != nil {
+// championName returns the name of the model that was last promoted or restored, or "".
+func (l *nightlyLoop) championName() string {
+	if n := l.Champion(); n != nil {
 		return n.Model.Name
 	}
 	return ""
@@ -30,11 +30,11 @@ func (l *nightlyLoop) productionName() string {
 // form returns the parts that the forms of all actions share. model is the one that the action chooses, or "".
 func (l *nightlyLoop) form(action, model string) form {
 	return form{
-		ID:      action + "-" + anchorOf(model, l.productionName()), // an open dialog closes once it is outdated
+		ID:      action + "-" + anchorOf(model, l.championName()), // an open dialog closes once it is outdated
 		URL:     loopURL(l.Name) + "/" + action,
 		Command: command("model", action),
 		Reason:  true,
-		Hidden:  map[string]string{"model": model, "production": l.productionName()},
+		Hidden:  map[string]string{"model": model, "production": l.championName()},
 	}
 }
 
@@ -56,7 +56,7 @@ func (l *nightlyLoop) actions() (forms []form) {
 		f.Label = "Roll back"
 		f.Tone = "danger"
 		f.Title = "Roll back to " + n.Model.Name + "?"
-		f.Text = fmt.Sprintf("It replaces %s, and production is held until you release it.%s", l.productionName(), deployedLater)
+		f.Text = fmt.Sprintf("It replaces %s, and production is held until you release it.%s", l.championName(), deployedLater)
 		forms = append(forms, f)
 	}
 
@@ -73,10 +73,10 @@ func (l *nightlyLoop) actions() (forms []form) {
 	return append(forms, f)
 }
 
-// promotion returns the form that promotes a night's model, unless that is in production or the project no longer keeps it.
+// promotion returns the form that promotes a night's model, unless that is the champion or the project no longer keeps it.
 func (l *nightlyLoop) promotion(n *api.Night) []form {
-	isInProduction := l.LoopSummary.Production != nil && n == l.Standing.Production()
-	if isInProduction || !l.kept.HasModel(n) {
+	isChampion := n == l.Champion() && (n == l.Deployed() || n == l.Standing.Undeployed())
+	if isChampion || !l.kept.HasModel(n) {
 		return nil
 	}
 
@@ -89,7 +89,7 @@ func (l *nightlyLoop) promotion(n *api.Night) []form {
 	if figure := l.FixedFigure(n); figure != nil {
 		f.Text += " It has " + promotion.DescribeFigure(figure) + "."
 	}
-	if production := l.Standing.Production(); production != nil && l.FixedFigure(production) != nil {
+	if production := l.Deployed(); production != nil && l.FixedFigure(production) != nil {
 		figure := l.FixedFigure(production)
 		f.Text += fmt.Sprintf(" The model in production has %s on %s.", formatFigure(figure), figure.EvalSet)
 	}
@@ -104,8 +104,8 @@ func steerLoop(action, confirmation string) func(*request) (result, error) {
 		if err != nil {
 			return result{}, err
 		}
-		if l.productionName() != r.PostFormValue("production") {
-			return result{}, loop.Conflict("", "production has changed to %s since this page was loaded: look again", l.productionName())
+		if l.championName() != r.PostFormValue("production") {
+			return result{}, loop.Conflict("", "production has changed to %s since this page was loaded: look again", l.championName())
 		}
 
 		entry := api.LoopEntry{Action: action, Steer: r.steer()}

@@ -46,7 +46,8 @@ func (r *request) loopTable(l *nightlyLoop) loopTable {
 	var runs [][2]int
 	isFoldable := func(i int) bool {
 		n := points[i].Entry.Night
-		return r.query("nights") == "" && n != l.Standing.Last() && n != l.Standing.Production() && isUneventful(points[i:])
+		isCurrent := n == l.Standing.Last() || n == l.Champion() || n == l.Deployed()
+		return r.query("nights") == "" && !isCurrent && isUneventful(points[i:])
 	}
 	for first := 0; first < len(points); first = runs[len(runs)-1][1] {
 		end := first
@@ -104,6 +105,8 @@ func newLoopRow(p promotion.Point) loopRow {
 	row.ID = "entry-" + anchorOf(p.Day, e.Action, e.Model, e.Reason, e.At)
 	if e.Model != "" {
 		row.URL = modelURL(e.Model, nil)
+	}
+	if p.Production != nil && p.Production.Model.Name == e.Model {
 		row.Fixed = newTableFigure(p.Fixed)
 	}
 

@@ -46,12 +46,12 @@ func TestARollbackOnASharedServersPageWaitsForACommandInTheProjectC51(t *testing
 
 	p.requireFile("hone-results/production/model", "second")
 	before, _ := p.hone(cmdutil.ExitOK, "status")
-	requireOutput(t, before, "was restored by web", "in production yet", "hone model deploy")
+	requireOutput(t, before, dayOfNight(2)+" stays in production", "was restored by web", "awaits its deployment", "hone model deploy")
 
 	after, _ := p.hone(cmdutil.ExitOK, "model", "deploy")
 	p.requireFile("hone-results/production/model", "first")
 	p.requireFile("uploaded", "first")
-	if strings.Contains(after, "in production yet") {
+	if strings.Contains(after, "awaits its deployment") {
 		t.Errorf("after the deployment:\n%s", after)
 	}
 

@@ -142,7 +142,7 @@ func (w *walk) train(number, right int) {
 	night := &api.Night{Day: dayOfNight(number), Number: number, Figures: []api.ModelFigure{figure}}
 	night.Model = &api.NightModel{Name: model, TrainedOn: []string{}}
 	standing := promotion.Replay(w.loop().Entries)
-	if rival := standing.Production(); rival != nil {
+	if rival := standing.Champion(); rival != nil {
 		c := api.NightComparison{Against: rival.Model.Name, EvalSet: "test@1", Old: standing.FixedFigure(rival).Value, New: figure.Value}
 		if c.New < c.Old {
 			c.Worse = []string{promotion.Everything}

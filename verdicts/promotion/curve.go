@@ -7,7 +7,7 @@ type Point struct {
 	Entry *api.LoopEntry
 	// Day is the night's, or that of the action.
 	Day string
-	// Production is nil before the first promotion.
+	// Production is the night of the deployed model. It is nil before the first deployment.
 	Production *api.Night
 	// Fixed is the figure of that model. Random is the one of the models in production that a night has measured. Either
 	// may be nil.
@@ -19,18 +19,28 @@ func Curve(entries []api.LoopEntry) (curve []Point) {
 	s := newStanding()
 	for _, e := range current(entries) {
 		s.add(e)
+		isDelivery := e.Action == api.LoopDeployed || e.Action == api.LoopDeployFailed
+		if isDelivery && curve != nil { // it completes the entry before it
+			curve[len(curve)-1].setProduction(s)
+		}
 		if e.Action == api.LoopDeployed {
 			continue
 		}
 
-		p := Point{Entry: e, Day: dayOf(e), Production: s.Production()}
-		if p.Production != nil {
-			p.Fixed = s.FixedFigure(p.Production)
-		}
+		p := Point{Entry: e, Day: dayOf(e)}
+		p.setProduction(s)
 		if e.Night != nil && IsDecided(e.Night) {
 			p.Random = RecentFigure(e.Night)
 		}
 		curve = append(curve, p)
 	}
 	return curve
+}
+
+func (p *Point) setProduction(s *Standing) {
+	p.Production = s.Deployed()
+	p.Fixed = nil
+	if p.Production != nil {
+		p.Fixed = s.FixedFigure(p.Production)
+	}
 }

@@ -32,13 +32,13 @@ func (s *Standing) Decide(n *api.Night, c Conditions) {
 	fixed := FixedFigure(n)
 	loss := RefusingLoss(n)
 	passed := "it is the first model"
-	if production := s.Production(); production != nil {
+	if production := s.Champion(); production != nil {
 		passed = "it is not significantly worse than " + production.Model.Name
 	}
 	if c.Unseen != nil {
 		passed += fmt.Sprintf(" (on %s, %s)", humanize.Count(c.Unseen.Examples, "photograph"), describeUnseen(c.Unseen))
 	}
-	isStale := func(c api.NightComparison) bool { return c.IsTolerated && c.Against == s.Production().Model.Name }
+	isStale := func(c api.NightComparison) bool { return c.IsTolerated && c.Against == s.Champion().Model.Name }
 	if c, found := lists.First(n.Comparisons, isStale); found {
 		passed = fmt.Sprintf("its loss on the fixed set is moderate (%s instead of %s), and that set no longer resembles the photographs",
 			Format(c.Metric, c.New), Format(c.Metric, c.Old))
@@ -56,11 +56,11 @@ func (s *Standing) Decide(n *api.Night, c Conditions) {
 		n.Reason = c.Doubt
 	case fixed == nil:
 		n.Reason = "it has no figure on the fixed set"
-	case s.Production() == nil && mayBeGuessing(fixed, c.Classes):
+	case s.Champion() == nil && mayBeGuessing(fixed, c.Classes):
 		n.Reason = passed + ", but is not significantly better than guessing"
 	case s.IsOnProbation():
 		n.State = api.NightRefused
-		n.Reason = "the models after " + s.Production().Model.Name + " were worse on new answers, and none has shown since that it is sound"
+		n.Reason = "the models after " + s.Champion().Model.Name + " were worse on new answers, and none has shown since that it is sound"
 	case s.Hold != nil:
 		n.Reason = passed + isHeld
 	case c.NeedsApproval:
@@ -99,7 +99,7 @@ const Everything = "everything"
 // describeLoss explains a refusal. fixed is the refused model's figure on the fixed set, or nil.
 func (s *Standing) describeLoss(c *api.NightComparison, fixed *api.ModelFigure) string {
 	rival := c.Against
-	if c.Against != s.Production().Model.Name {
+	if c.Against != s.Champion().Model.Name {
 		rival += ", the best earlier model,"
 	}
 

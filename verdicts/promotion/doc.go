@@ -2,7 +2,8 @@
 // do. It is pure, so hone night, the alerts and the web UI agree.
 //
 // [Replay] reads the entries. [Standing.Decide] has the rule: a model is promoted unless it is significantly worse than
-// the model in production on any real set, or than the best earlier model on the fixed set, or has lost a class.
+// the champion on any real set, or than the best earlier model on the fixed set, or has lost a class.
+// [Standing.Deployed] is the model in production, which is the champion once its deployment has succeeded.
 //
 // # Rules guarded here
 //

@@ -51,7 +51,7 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 	}
 	if len(s.Refused) >= maxRefusals && !s.IsOnProbation() {
 		refused := last(s.Refused)
-		add("refusals", "hone model compare "+s.Production().Model.Name+" "+refused.Model.Name,
+		add("refusals", "hone model compare "+s.Champion().Model.Name+" "+refused.Model.Name,
 			"The loop %s has refused %d models in a row, the last because %s. Repair the training, or accept the loss "+
 				"with hone model promote %s.", name, len(s.Refused), refused.Reason, refused.Day)
 	}
@@ -69,8 +69,11 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 		problems[len(problems)-1].fallen = now
 	}
 	if e := s.FailedDeployment; e != nil {
-		add("undelivered", "hone night", "Model %s is not deployed: %s. The next command tries again.", e.Model,
-			cmp.Or(e.Reason, "the command on_promotion has failed"))
+		format := "Model %s is not deployed: %s. The next command tries again."
+		if s.Undeployed() == nil {
+			format = "Model %s is in production, but %s. The next command tries again."
+		}
+		add("undelivered", "hone model deploy", format, e.Model, cmp.Or(e.Reason, "the command on_promotion has failed"))
 	}
 	hasFailed := func(p *api.NightPhotographs) bool { return p.LabelStudioFailed }
 	if nights := s.latestNightsThat(hasFailed); nights >= maxNightsWithoutLabelStudio {

@@ -36,13 +36,13 @@ func (s *Standing) figure() *api.ModelFigure {
 	if figures := datedFigures(s.LastDecided()); len(figures) > 0 {
 		return &figures[0]
 	}
-	return s.FixedFigure(s.Production())
+	return s.FixedFigure(s.Deployed())
 }
 
 // fall returns production's newest figure and one of the days before, if the newest is lower and their intervals do not
 // overlap.
 func (s *Standing) fall() (earlier, now *api.ModelFigure) {
-	if s.Production() == nil || len(datedFigures(s.LastDecided())) == 0 {
+	if s.Champion() == nil || len(datedFigures(s.LastDecided())) == 0 {
 		return nil, nil
 	}
 	figures := datedFigures(s.LastDecided())

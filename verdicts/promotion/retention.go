@@ -37,8 +37,8 @@ func (r *Retention) HasModel(n *api.Night) bool {
 func lastOf(nights []*api.Night, n int) []*api.Night { return nights[max(0, len(nights)-n):] }
 
 // Lasting returns the nights whose models are kept however old they are: those that an action has chosen, the one that
-// waits for a person, the last night's challengers, and for each edition of the fixed set the best of all, the best
-// promoted one, and [Standing.Best].
+// waits for a person, one that stays in production after a failed deployment, the last night's challengers, and for each
+// edition of the fixed set the best of all, the best promoted one, and [Standing.Best].
 func (s *Standing) Lasting() []*api.Night {
 	type edition struct{ evalSet, metric string }
 	editions := map[edition]*api.ModelFigure{}
@@ -48,6 +48,9 @@ func (s *Standing) Lasting() []*api.Night {
 
 	decided := lists.Filter(s.Nights, IsDecided)
 	lasting := append(slices.Clone(s.chosen), s.waiting)
+	if s.Undeployed() != nil { // it may be older than the last promoted models
+		lasting = append(lasting, s.Deployed())
+	}
 	if newest := last(decided); newest != nil {
 		lasting = append(lasting, lists.Map(newest.Challengers, func(c api.Challenger) *api.Night { return s.NightOf(c.Model) })...)
 	}

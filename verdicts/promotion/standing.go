@@ -32,7 +32,7 @@ const GuessDays = 14
 type Standing struct {
 	// Nights has all nights, in the order of their numbers.
 	Nights []*api.Night
-	// Promoted has the nights of the models to which a rollback can return, and last that of the model in production.
+	// Promoted has the nights of the models to which a rollback can return, and last that of the champion.
 	Promoted []*api.Night
 	// Promotions has the night of each promotion and rollback, in order.
 	Promotions []*api.Night
@@ -40,15 +40,18 @@ type Standing struct {
 	Refused []*api.Night
 	// Hold is the action that holds the model in production, or nil. A rollback does so too.
 	Hold *api.LoopEntry
-	// Deployed is the model in production once the command on_promotion has succeeded for it, and otherwise "".
-	Deployed string
-	// FailedDeployment is the last attempt to deploy the model in production, if that has failed.
+	// HasRunOnPromotion is set once the command on_promotion has succeeded for the champion.
+	HasRunOnPromotion bool
+	// FailedDeployment is the last attempt to deploy the champion, if that has failed.
 	FailedDeployment *api.LoopEntry
-	// AwaitsDeployment is set from a remote action that has chosen the model in production, until a command has tried to
-	// deploy that model.
-	AwaitsDeployment bool
+	// AwaitsDeployment is set from a remote action that has chosen the champion, until a command has tried to deploy that
+	// model. IsPending is the same for any promotion or rollback.
+	AwaitsDeployment, IsPending bool
 
-	// promotion is the entry that has put the model into production.
+	// deployed is the night whose deployment has last succeeded. A promotion that is not pending, as in a history of 0.8,
+	// counts as deployed unless a failure follows. replaced is then the night before it. Otherwise the two are equal.
+	deployed, replaced *api.Night
+	// promotion is the entry that has chosen the champion.
 	promotion *api.LoopEntry
 	// rivals are the promoted nights since an action last chose a model. To do so accepts that model's losses.
 	rivals []*api.Night
@@ -139,23 +142,15 @@ func (s *Standing) addAction(e *api.LoopEntry) {
 		s.Hold = e
 	case api.LoopRelease:
 		s.Hold = nil
-	case api.LoopDeployed:
-		s.Deployed = e.Model
-		s.FailedDeployment = nil
-		s.AwaitsDeployment = false
-	case api.LoopDeployFailed:
-		s.Deployed = "" // the command may have replaced a part of the earlier model
-		s.FailedDeployment = e
-		s.AwaitsDeployment = false
+	case api.LoopDeployed, api.LoopDeployFailed:
+		s.addDelivery(e)
 	}
 }
 
 func (s *Standing) promote(night *api.Night, by *api.LoopEntry) {
-	if night != s.Production() {
+	s.expectDeployment(night, by)
+	if night != s.Champion() {
 		s.Promoted = append(s.Promoted, night)
-	}
-	if s.Deployed != night.Model.Name { // a command may be killed while on_promotion replaces the earlier model
-		s.Deployed = ""
 	}
 	s.Promotions = append(s.Promotions, night)
 	s.rivals = append(s.rivals, night)
@@ -163,8 +158,6 @@ func (s *Standing) promote(night *api.Night, by *api.LoopEntry) {
 	s.Refused = nil
 	s.waiting = nil
 	s.unknown = ""
-	s.FailedDeployment = nil
-	s.AwaitsDeployment = by.IsRemote
 }
 
 // IsOnProbation reports whether the loop's own rollback holds production. The fixed set has missed a fault, so only new answers
@@ -197,8 +190,9 @@ func (s *Standing) NightOf(model string) *api.Night {
 	return night
 }
 
-// Production returns the night of the model in production, or nil.
-func (s *Standing) Production() *api.Night { return last(s.Promoted) }
+// Champion returns the night of the model that was last promoted or restored, or nil. New models are compared with it. It
+// is in production only once it is [Standing.Deployed].
+func (s *Standing) Champion() *api.Night { return last(s.Promoted) }
 
 // Predecessor returns the night of the model that a rollback would restore, or nil.
 func (s *Standing) Predecessor() *api.Night { return last(s.Promoted[:max(0, len(s.Promoted)-1)]) }

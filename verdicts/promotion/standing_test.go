@@ -46,7 +46,7 @@ func TestOnlyPromotionsAndPeopleChangeProductionC51(t *testing.T) {
 		"m@2": three().act(api.LoopRollback, "m@2"),
 		"m@1": three().act(api.LoopRollback, "m@2").act(api.LoopRollback, "m@1"),
 	} {
-		if got := Replay(h).Production().Model.Name; got != want {
+		if got := Replay(h).Champion().Model.Name; got != want {
 			t.Errorf("production has %s, want %s", got, want)
 		}
 	}
@@ -327,7 +327,7 @@ func TestARemoteActionAwaitsItsDeployment(t *testing.T) {
 		t.Errorf("after the action: %+v", summary)
 	}
 	s := Replay(remote())
-	if state, _ := s.Fate(s.Production()); state != Undeployed {
+	if state, _ := s.Fate(s.Champion()); state != Undeployed {
 		t.Errorf("the model is %s", state)
 	}
 	for _, action := range []string{api.LoopDeployed, api.LoopDeployFailed} {

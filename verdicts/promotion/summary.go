@@ -16,31 +16,53 @@ const maxNamedDatasets = 4
 
 // Summary describes the loop. Its steps are those that have no alert.
 func (s *Standing) Summary(name string) api.LoopSummary {
-	out := api.LoopSummary{Name: name, Last: s.Last(), Why: "No model has been promoted yet.", Steps: s.advice()}
+	out := api.LoopSummary{Name: name, Last: s.Last(), Why: s.describeProduction(), Steps: s.advice()}
 	if out.Last != nil {
 		out.Decision = s.describeLastNight()
 		out.Cost = describeCost(out.Last)
 	}
 
-	production := s.Production()
-	if s.unknown != "" {
-		out.Why = fmt.Sprintf("The model in %s stays in production. The loop's history lacks it.", humanize.Printable(s.unknown))
+	out.AwaitsDeployment = s.AwaitsDeployment
+	if night := s.Undeployed(); night != nil {
+		out.Undeployed = night.Model
 	}
-	if production == nil || s.unknown != "" {
+	production := s.Deployed()
+	if production == nil {
 		return out
 	}
+
 	out.Production = production.Model
 	out.Figure = s.figure()
-	out.Why = s.describePromotion()
-	out.AwaitsDeployment = s.AwaitsDeployment
 	out.Quality = s.describeQuality(out.Figure)
 	out.Training = describeTraining(production)
 	out.Teacher = s.describeTeacher()
 	return out
 }
 
+// describeProduction says which model is in production, and why.
+func (s *Standing) describeProduction() string {
+	switch {
+	case s.unknown != "":
+		return fmt.Sprintf("The model in %s stays in production. The loop's history lacks it.", humanize.Printable(s.unknown))
+	case s.Champion() == nil:
+		return "No model has been promoted yet."
+	case s.Undeployed() == nil:
+		return s.describePromotion()
+	}
+
+	text := "No model of this loop is deployed."
+	if night := s.Deployed(); night != nil {
+		text = night.Model.Name + " stays in production."
+	}
+	if s.FailedDeployment != nil {
+		return text + " " + s.describePromotion() + " Its deployment has failed."
+	}
+	return text + " " + s.describePromotion() + " No command has finished its deployment."
+}
+
+// describePromotion says why a model is the champion.
 func (s *Standing) describePromotion() string {
-	night := s.Production()
+	night := s.Champion()
 	if s.promotion.Night != nil {
 		return fmt.Sprintf("%s was promoted because %s.", night.Model.Name, night.Reason)
 	}
@@ -76,7 +98,7 @@ func (s *Standing) describeLastNight() string {
 	case api.NightFailed:
 		return fmt.Sprintf("The night of %s has failed: %s.%s", n.Day, n.Reason, s.describeEarlierFailures())
 	case api.NightPromoted:
-		if n == s.Production() { // the summary has the reason already
+		if n == s.Champion() { // the summary has the reason already
 			return fmt.Sprintf("The model of %s was promoted.", n.Day)
 		}
 	}
@@ -111,12 +133,16 @@ func (s *Standing) Fate(n *api.Night) (state, story string) {
 	verbs := map[string]string{api.NightPromoted: "was promoted", api.NightRefused: "was refused", api.NightWaiting: "was left to a person"}
 	story = fmt.Sprintf("%s, because %s.", verbs[n.State], n.Reason)
 
+	if n == s.Champion() && s.unknown == "" && s.promotion.Night == nil {
+		story += " " + s.describePromotion()
+	}
+
 	switch {
-	case n == s.Production() && s.AwaitsDeployment:
-		return Undeployed, story + " " + s.describePromotion()
-	case n == s.Production() && s.unknown == "" && s.promotion.Night == nil:
-		return InProduction, story + " " + s.describePromotion()
-	case n == s.Production() && s.unknown == "":
+	case n == s.Undeployed():
+		return Undeployed, story
+	case n == s.Deployed() && s.Undeployed() != nil:
+		return InProduction, story + " It stays in production until " + s.Champion().Model.Name + " is deployed."
+	case n == s.Deployed():
 		return InProduction, story
 	case slices.Contains(s.Promoted, n):
 		return Replaced, story + " Another model has replaced it in production."
@@ -171,10 +197,10 @@ func (s *Standing) advice() []api.LoopStep {
 			Command: "hone night --date " + n.Day,
 		})
 	}
-	if s.AwaitsDeployment {
+	if s.IsPending && s.unknown == "" { // a failed deployment has an alert
 		steps = append(steps, api.LoopStep{
-			Summary: "The project's folder does not have " + s.Production().Model.Name + " in production yet. " +
-				"The next night deploys it, and so does this command in that folder.",
+			Summary: s.Champion().Model.Name + " awaits its deployment. " +
+				"The next night deploys it, and so does this command in the project's folder.",
 			Command: "hone model deploy",
 		})
 	}
@@ -221,7 +247,7 @@ func (s *Standing) challengerAdvice() (steps []api.LoopStep) {
 // lossDespiteGain returns the comparison for which the last model was refused, if its overall accuracy is higher there.
 func (s *Standing) lossDespiteGain() *api.NightComparison {
 	n := s.Last()
-	if n == nil || n.State != api.NightRefused || n == s.Production() {
+	if n == nil || n.State != api.NightRefused || n == s.Champion() {
 		return nil
 	}
 	loss := RefusingLoss(n)

@@ -172,7 +172,7 @@ func check(e *api.LoopEntry, s *promotion.Standing) error {
 		return invalid.Errorf("night", "an entry has either a night or an action")
 	case e.Night != nil && promotion.IsDecided(e.Night) && e.Night.Model == nil:
 		return invalid.Errorf("night", "a night that is %s needs a model", e.Night.State)
-	case e.Night != nil && e.Night.State == api.NightRefused && s.Production() == nil:
+	case e.Night != nil && e.Night.State == api.NightRefused && s.Champion() == nil:
 		return loop.Conflict("night", "no model can be refused while none is in production")
 	case e.Night != nil && e.Night.Day > time.Now().UTC().Add(24*time.Hour).Format(time.DateOnly): // any time zone is within a day
 		return invalid.Errorf("night", "the day %s is in the future by the server's clock", e.Night.Day).
@@ -183,7 +183,7 @@ func check(e *api.LoopEntry, s *promotion.Standing) error {
 		return loop.NotFound("model", "no night has decided on the model %.200q", e.Model)
 	case isChoice && e.IsRemote && !new(s.Retention()).HasModel(s.NightOf(e.Model)):
 		return loop.Conflict("model", "the project no longer keeps the model %s", e.Model)
-	case isDelivery && (s.Production() == nil || s.Production().Model.Name != e.Model):
+	case isDelivery && (s.Champion() == nil || s.Champion().Model.Name != e.Model):
 		return loop.Conflict("model", "the model %.200q is not in production", e.Model)
 	case e.Night != nil:
 		return checkReplays(e.Night, s)

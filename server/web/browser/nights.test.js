@@ -71,6 +71,7 @@ describe("nights", () => {
 
     await page.locator("#figures").getByText("not deployed yet").waitFor();
     assert.match(await page.locator("main").innerText(), /hone model deploy.*@2025-03-02 was restored by web.*it misses the new part/s);
-    assert.equal((await cluster.get(`/v1/loops/${loop}`)).production.name, `${loop}@2025-03-02`);
+    const { production, undeployed } = await cluster.get(`/v1/loops/${loop}`);
+    assert.deepEqual([production.name, undeployed.name], [`${loop}@2025-03-03`, `${loop}@2025-03-02`]);
   });
 });
