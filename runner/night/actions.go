@@ -33,7 +33,7 @@ func Act(
 	return change(ctx, options, show, func(ctx context.Context, l *steps.Loop) error { return l.Act(ctx, action, day, by) })
 }
 
-// Deploy deploys the model that the history has in production, unless that is done, and calls show.
+// Deploy deploys the model that was last promoted or restored, unless that is done, and calls show.
 func Deploy(ctx context.Context, options workspace.Options, show func(*api.LoopSummary) error) error {
 	return change(ctx, options, show, func(ctx context.Context, l *steps.Loop) error { return l.Deploy(ctx) })
 }
@@ -64,6 +64,9 @@ func Audit(ctx context.Context, options workspace.Options, count int, show func(
 	return openByDay(ctx, options, workspace.ForLoop, func(ctx context.Context, s *session, l *steps.Loop) error {
 		if !l.Settings.IsScored {
 			return s.ws.KeyErrorf("an audit measures a classifier or a detector of boxes, and needs predict, and photographs under nightly")
+		}
+		if err := s.readClasses(ctx); err != nil {
+			return err
 		}
 		asked, err := l.Audit(ctx, count)
 		if err != nil {

@@ -3,7 +3,6 @@ package night
 import (
 	"errors"
 	"path/filepath"
-	"slices"
 
 	"hone/api"
 	"hone/dataio/labelled"
@@ -11,9 +10,6 @@ import (
 	"hone/internal/lists"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
-	"hone/runner/night/steps"
-	"hone/runner/project"
-	"hone/runner/userdata/labelrequest"
 )
 
 // readAnswers returns the usable ones of some labelled photographs in the project's format. It returns nil if they name no
@@ -57,15 +53,4 @@ func readAnswers(s *session, photographs []*plan.Photograph) (*labelled.Set, err
 		return nil, nil
 	}
 	return set, err
-}
-
-// offeredClasses returns the possible answers. The evaluation data may lack a rare class that a model is trained on.
-func offeredClasses(p *project.Project, model steps.Model) []string {
-	offered := (&labelrequest.Asker{Project: p}).OfferedClasses()
-	trained := lists.Set(lists.SortedValues(model.Classes))
-	hasOtherNames := slices.ContainsFunc(offered, func(class string) bool { return !trained[class] })
-	if len(offered) == 0 || len(p.Script.Classes) > 0 || hasOtherNames {
-		return offered
-	}
-	return lists.SortedKeys(trained)
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"hone/dataio/predictions"
-	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -26,13 +25,14 @@ func (e *evaluator) readTable(ctx context.Context, model steps.Model, path strin
 	if err != nil {
 		return nil, err
 	}
+	asTrained := e.asTrained(model)
 	classifier := predictions.Classifier{
 		Source:  predictions.Source{Find: predictions.ByName(lists.SortedKeys(labels)), Rename: e.ws.Script.Rename},
 		Folders: lists.SortedValues(model.Classes),
 		Stated:  classes.stated,
 		Empty:   classes.Empty,
-		Others:  e.fixed.classes(),
-		LabelOf: func(image string) string { return labels[image] },
+		Others:  e.fixed.examples.ClassNames(),
+		LabelOf: func(image string) string { return asTrained(labels[image]) },
 		Known:   classes.known,
 		Further: furtherColumns(e.ws.Project),
 	}
@@ -92,18 +92,14 @@ func (e *evaluator) classifyFixedSet(ctx context.Context, model steps.Model, pat
 	if table.Unclear != nil {
 		return "", table.Unclear
 	}
+
+	spell := e.asInFixedSet()
+	for image, prediction := range table.ByImage {
+		prediction.Class = spell(prediction.Class)
+		table.ByImage[image] = prediction
+	}
 	classes := filepath.Join(e.predictionsDir(), "hone-classes.csv")
 	return classes, table.WriteCSV(classes)
-}
-
-// classes returns the classes of the examples.
-func (f *fixedSet) classes() []string {
-	if f.examples == nil {
-		return nil
-	}
-	isClass := lists.Set(lists.Map(f.examples.Examples, func(e realdata.Example) string { return e.Class }))
-	delete(isClass, "")
-	return lists.SortedKeys(isClass)
 }
 
 // furtherColumns names the columns that an outcome may have beside its classes.

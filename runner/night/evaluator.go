@@ -66,7 +66,7 @@ func (e *evaluator) predictFixedSet(ctx context.Context, model steps.Model, edit
 		return "", nil, err
 	}
 	on.Original = images.Original
-	on.Classes = model.Classes
+	on.Classes = spellValues(model.Classes, e.asInFixedSet())
 
 	path, err := predict(ctx, e.session, model.Night, images.Path)
 	if err != nil && ctx.Err() == nil && model.Night.Day == e.day {

@@ -26,6 +26,7 @@ func (q *labelQueue) Collect(ctx context.Context) error {
 		return err
 	}
 	queue := files.Queue{Client: q.ws.Client, Space: q.name, Dataset: q.photographsName(), IsErased: gone.Has}
+	queue.Renamed = q.classes.renamed
 	warnings, err := q.sorting().Collect(ctx, queue)
 	for _, warning := range warnings {
 		q.ws.WarnNow(humanize.Printable(warning))
@@ -77,7 +78,7 @@ func (q *labelQueue) Ask(ctx context.Context, name string, photographs plan.Log,
 		return example
 	})
 	question := api.LabelQuestion{Name: name, Dataset: examples[0].Dataset, Version: examples[0].Version}
-	question.Classes = offeredClasses(q.ws.Project, model)
+	question.Classes = q.offered(model)
 	question.Boxes = q.task.asksForBoxes
 	names := lists.Map(examples, func(e queuename.Example) string { return e.Name })
 
@@ -131,6 +132,7 @@ func (q *labelQueue) offerForSorting(
 		return err
 	}
 
+	q.sorting().RemoveEmpty(func(folder string) bool { return q.classes.Spell(folder) != folder })
 	if err := q.sorting().Offer(open, classes); err != nil {
 		return err
 	}

@@ -78,7 +78,7 @@ func Play(ctx context.Context, options Options, show func(*Result) error) error 
 		if err := s.checkStudio(ctx); err != nil {
 			return err
 		}
-		if advice := s.task.advise(s.ws.Project); advice != "" && l.History.Standing.Production() == nil {
+		if advice := s.task.advise(s.ws.Project); advice != "" && l.History.Standing.Champion() == nil {
 			s.notef("%s", advice)
 		}
 		return play(ctx, s, l, options.Turn, show)
@@ -121,7 +121,7 @@ func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show f
 	}
 	for _, e := range l.History.Entries {
 		if e.IsAutomatic && e.At == "" { // the server sets the time of earlier commands' entries
-			s.notef("Before the training, the loop has put %s into production, because %s.", e.Model, e.Reason)
+			s.notef("Before the training, the loop has chosen %s for production, because %s.", e.Model, e.Reason)
 		}
 	}
 	if failure, hasFailed := errors.AsType[*steps.Failure](playErr); hasFailed {

@@ -18,6 +18,7 @@ type production struct {
 }
 
 func (p *production) SaveClasses(model steps.Model) error {
+	p.classes.Add(lists.SortedValues(model.Classes)...)
 	empty := p.results.EmptyClasses(lists.SortedValues(model.Classes))
 	return p.results.SaveClasses(model.Night.Day, files.Classes{Trained: model.Classes, Stated: p.ws.Script.Classes, Empty: empty})
 }

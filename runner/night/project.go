@@ -83,6 +83,9 @@ func (p *projectCopy) ReadData(ctx context.Context) (_ *plan.FixedSet, err error
 	if err := p.data.ReadWithoutBefore(ctx); err != nil {
 		return nil, err
 	}
+	if err := p.readClasses(ctx); err != nil {
+		return nil, err
+	}
 
 	p.fixed, err = readFixedSet(p.ws)
 	return &plan.FixedSet{

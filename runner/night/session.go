@@ -23,6 +23,8 @@ type session struct {
 	ws   *workspace.Workspace
 	data *userdata.Data
 	task *task
+	// classes is set by readClasses.
+	classes projectClasses
 	// name is that of the loop. day is that of the night, or "" for a person's action.
 	name, day string
 	isCheck   bool
@@ -109,7 +111,9 @@ func open(
 		if err != nil {
 			return err
 		}
-		return use(ctx, s, &steps.Loop{World: newWorld(s), Settings: settingsOf(ws.Project, s.task), History: stored})
+		settings := settingsOf(ws.Project, s.task)
+		settings.Spell = s.classes.Spell
+		return use(ctx, s, &steps.Loop{World: newWorld(s), Settings: settings, History: stored})
 	})
 }
 

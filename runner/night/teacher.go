@@ -11,7 +11,6 @@ import (
 	"hone/internal/activity"
 	"hone/internal/filetree"
 	"hone/internal/lists"
-	"hone/loop/evidence"
 	"hone/media/imagefile"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
@@ -157,10 +156,11 @@ func (t *teacherData) labels() (labels []input) {
 	}
 
 	folders := lists.SortedValues(t.data.Classes)
-	for i, match := range evidence.MatchClasses(folders, lists.Map(labels, func(in input) string { return in.class })) {
-		labels[i].class = ""
-		if match >= 0 {
-			labels[i].class = folders[match]
+	folderOf := t.classes.SpellAs(folders)
+	for i := range labels {
+		labels[i].class = folderOf(labels[i].class)
+		if !slices.Contains(folders, labels[i].class) {
+			labels[i].class = ""
 		}
 	}
 	return labels

@@ -1,7 +1,6 @@
 package night
 
 import (
-	"cmp"
 	"context"
 	"path/filepath"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"hone/api/testset"
 	"hone/dataio/groundtruth"
 	"hone/internal/lists"
-	"hone/loop/evidence"
 	"hone/media/annotation"
 	"hone/media/detection"
 	"hone/runner/night/plan"
@@ -106,20 +104,9 @@ func listErrors(names []string, images []detection.Image, threshold float64, on 
 
 // errorsIn matches the boxes of an image, as the mAP50 does. It leaves out crowds and the boxes within them.
 func errorsIn(image detection.Image, threshold float64) (mistakes testset.ImageErrors) {
-	spellings := map[string]string{}
-	spell := func(class string) string {
-		key := evidence.ClassKey(class)
-		spellings[key] = cmp.Or(spellings[key], class)
-		return spellings[key]
-	}
-	objects := lists.Map(image.Objects, func(o annotation.Object) annotation.Object {
-		return annotation.Object{Class: spell(o.Class), Box: o.Box, Crowd: o.Crowd}
-	})
+	objects := image.Objects
 	counts := func(d detection.Detection) bool { return d.Score >= threshold }
 	found := detection.Ranked(lists.Filter(image.Found, counts))
-	for i := range found {
-		found[i].Class = spell(found[i].Class)
-	}
 
 	matches := detection.Match(found, objects, detection.MinOverlap)
 	for i, d := range found {

@@ -63,6 +63,7 @@ func (t *training) Train(ctx context.Context, order *steps.Training) error {
 		Dataset:    night.Round,
 		Further:    further,
 		Answers:    answers,
+		Renamed:    t.classes.renamed,
 		SetVersion: order.Edition,
 		HoldsOut:   t.fixed.holdsOut,
 		CopiedSets: func() []string { return t.data.Tests.CopiedSets(t.name) },
@@ -175,14 +176,17 @@ func (t *training) guess(
 	if order.OnBeliefs == nil {
 		return nil, nil
 	}
+	folders := lists.SortedValues(data.Classes)
+	t.classes.Add(folders...)
 	examples := &teacherData{session: t.session, data: data, own: own, answers: order.Labels, unlabelled: order.Unlabelled}
 	beliefs, err := examples.believe(ctx)
 	if err != nil {
 		return nil, err
 	}
 	guessed, err := order.OnBeliefs(beliefs)
+	folderOf := t.classes.SpellAs(folders)
 	return lists.Map(guessed, func(p *plan.Photograph) export.Guess {
-		return export.Guess{ID: p.Content, Path: p.Path, Class: p.Guess}
+		return export.Guess{ID: p.Content, Path: p.Path, Class: folderOf(p.Guess)}
 	}), err
 }
 

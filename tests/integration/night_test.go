@@ -533,3 +533,38 @@ elif Path("uploaded").exists():
 		t.Errorf("the model is recorded as %+v", model)
 	}
 }
+
+func TestARenamedClassStaysOneClassThroughTwoRenamings(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera, ask: 6")
+	// The model keeps the names of the classes that it was trained on, and lists the folders of {data}.
+	writeProjectFile(t, p.dir, "train.py", strings.NewReplacer(
+		"    (results / \"model\").write_text(plan)", "    (results / \"model\").write_text(plan := ' '.join(sorted(f.name for f in data.glob('train/*'))))",
+		"'ab'[", "plan.split()[",
+	).Replace(nightTrainer))
+	rename := func(level string) {
+		writeProjectFile(t, p.dir, "space.yaml", "{name: s, factors: [{name: kind, levels: [a, "+level+"]}]}")
+	}
+	rename("b")
+	p.photograph("camera/"+dayOfNight(1), 40, false)
+	p.play(1, "sound", api.NightPromoted, "a b")
+	p.sortPhotographs()
+
+	rename("{name: c, was: b}") // the test images stay in b
+	p.photograph("camera/"+dayOfNight(2), 40, false)
+	p.play(2, "sound", api.NightPromoted, "a c")
+	noError(t, os.Mkdir(filepath.Join(p.dir, "hone-results/to-label/b"), 0o755)) // the night has removed it
+	p.sortPhotographs()
+
+	rename("{name: d, was: c}")
+	noError(t, os.Rename(filepath.Join(p.dir, "test/b"), filepath.Join(p.dir, "test/d")))
+	result := p.play(3, "sound", api.NightPromoted, "a d")
+
+	if labels := result.Loop.Labels; labels.Open > 0 || result.Night.Model.Labels != labels.Answered {
+		t.Errorf("the model has trained on %d labels, of %+v", result.Night.Model.Labels, labels)
+	}
+	if figure := result.Loop.Figure; !figure.Random || figure.Value < 0.999 {
+		t.Errorf("production makes no mistake, but has %+v", figure)
+	}
+}

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,6 +56,14 @@ func (r Results) Classes(day string) (classes Classes, err error) {
 	return classes, err
 }
 
+// AllClasses returns the classes of each kept model, the oldest first.
+func (r Results) AllClasses() []Classes {
+	return lists.Map(filetree.Entries(filepath.Join(r.Dir, classesDir)), func(entry fs.DirEntry) Classes {
+		classes, _ := r.Classes(strings.TrimSuffix(entry.Name(), ".json")) // a damaged file shows nothing
+		return classes
+	})
+}
+
 // Findings returns what is known of the tables that the command with the digest predict writes for a model. Until it has
 // written one, those of the newest other model say how it numbers any model's classes.
 func (r Results) Findings(model Classes, predict string) Findings {
@@ -63,8 +72,7 @@ func (r Results) Findings(model Classes, predict string) Findings {
 	}
 
 	var findings Findings
-	for _, entry := range slices.Backward(filetree.Entries(filepath.Join(r.Dir, classesDir))) {
-		other, _ := r.Classes(strings.TrimSuffix(entry.Name(), ".json")) // a damaged file shows nothing
+	for _, other := range slices.Backward(r.AllClasses()) {
 		if other.Predict == predict {
 			findings = other.Findings
 			break

@@ -43,6 +43,8 @@ type Queue struct {
 	Space, Dataset string
 	// IsErased recognises a photograph that the server has erased (C35).
 	IsErased func([]loop.Member) bool
+	// Renamed has the present name for each former name of a class. A folder may have either.
+	Renamed map[string]string
 }
 
 // DigestOfFile returns the SHA-256 of a file.
@@ -92,6 +94,15 @@ func (s *Sorting) Offer(photographs []*plan.Photograph, classes []string) error 
 		err = errors.Join(err, filetree.Copy(source, filepath.Join(s.Dir, name)))
 	}
 	return err
+}
+
+// RemoveEmpty removes the outdated folders of classes, unless they have files.
+func (s *Sorting) RemoveEmpty(isOutdated func(folder string) bool) {
+	for _, entry := range filetree.Entries(s.Dir) {
+		if entry.IsDir() && isOutdated(entry.Name()) {
+			_ = os.Remove(filepath.Join(s.Dir, entry.Name())) // the next night collects its files, and tries again
+		}
+	}
 }
 
 // makeSharedDir makes a folder that its group may change, if that group may read it. A scheduler runs the nights as
@@ -317,7 +328,8 @@ func (c *collection) settle(ctx context.Context, example string, copies []placed
 // classOf returns the class of which a folder's name is a spelling, or else that name.
 func (c *collection) classOf(dir string) string {
 	composed := lists.Map(c.classes, norm.NFC.String) // macOS writes accents as separate characters
-	if match := evidence.MatchClasses(composed, []string{norm.NFC.String(dir)})[0]; match >= 0 {
+	class := evidence.NewClasses(c.Renamed, composed).SpellAs(composed)(norm.NFC.String(dir))
+	if match := slices.Index(composed, class); match >= 0 {
 		return c.classes[match]
 	}
 	return dir

@@ -3,11 +3,11 @@ package plan
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop/evidence"
 	"hone/loop/statistics"
 	"hone/verdicts/losses"
 	"hone/verdicts/promotion"
@@ -136,27 +136,53 @@ func (Classifier) witnesses(tonight *api.Night, candidates Log) Log {
 }
 
 // judge looks for a lost class. A fixed set often has too few examples of a class to show that.
-func (Classifier) judge(_ *History, _ *api.Night, e *Evidence) findings {
-	return findings{vanished: vanishedClass(e.Witnesses, e.Predictions), classes: len(e.Classes)}
+func (c Classifier) judge(s *Settings, h *History, tonight *api.Night, e *Evidence) findings {
+	byClass := map[string]Log{}
+	for _, p := range e.Witnesses {
+		if e.Predictions[p].Model != "" {
+			byClass[p.Production.Class] = append(byClass[p.Production.Class], p)
+		}
+	}
+
+	found := findings{classes: len(e.Classes)}
+	recent := h.predictedByProduction(tonight, e.Log)
+	for _, class := range lists.SortedKeys(byClass) {
+		own := byClass[class]
+		kept := lists.Count(own, func(p *Photograph) bool { return e.Predictions[p].Class == class })
+		if len(own) >= minWitnesses && kept*witnessesPerKept <= len(own) && !c.recordOf(s, class, recent, e).wasMistaken() {
+			found.vanishedClass = class
+			found.vanished = fmt.Sprintf("it has lost the class %s: it finds that class in %d of %d recent photographs in which production did",
+				humanize.Printable(class), kept, len(own))
+			break
+		}
+	}
+	return found
 }
 
-// vanishedClass describes a class of the witnesses that a model has lost, or returns "". predictions are that model's.
-func vanishedClass(witnesses Log, predictions map[*Photograph]Prediction) string {
-	byClass := map[string]Log{}
-	for _, p := range witnesses {
-		if predictions[p].Model != "" {
-			key := evidence.ClassKey(p.Production.Class)
-			byClass[key] = append(byClass[key], p)
-		}
+// recordOf gathers what is known of a class. recent has production's predictions.
+func (c Classifier) recordOf(s *Settings, class string, recent Log, e *Evidence) classRecord {
+	hasClass := func(p *Photograph) bool { return p.Answer != nil && p.Answer.Class == class }
+	predicted := lists.Filter(recent, func(p *Photograph) bool { return p.Production.Class == class })
+	claims := lists.Filter(predicted, c.isMeasured)
+	return classRecord{
+		claims:     len(claims),
+		hits:       lists.Count(claims, hasClass),
+		isAnswered: slices.ContainsFunc(e.Log, hasClass),
+		share:      float64(len(predicted)) / float64(len(recent)),
+		classes:    len(e.Classes),
+		recall:     c.recallOnFixedSet(s, class, e),
 	}
+}
 
-	for _, own := range lists.SortedValues(byClass) {
-		class := own[0].Production.Class
-		kept := lists.Count(own, func(p *Photograph) bool { return isSameClass(class, predictions[p].Class) })
-		if len(own) >= minWitnesses && kept*witnessesPerKept <= len(own) {
-			return fmt.Sprintf("it has lost the class %s: it finds that class in %d of %d recent photographs in which production did",
-				humanize.Printable(class), kept, len(own))
+// recallOnFixedSet returns 0 unless the comparison with production has the accuracy on that class.
+func (Classifier) recallOnFixedSet(s *Settings, class string, e *Evidence) float64 {
+	for _, gate := range lists.Head(e.Gates, 1) {
+		for _, set := range gate.Sets {
+			slice, hasClass := lists.First(set.Slices, func(slice api.ImpactSlice) bool { return s.classOfSlice(slice.Name) == class })
+			if hasClass && set.Metric == "" && e.Fixed.is(set.EvalSet) {
+				return 1 - slice.B
+			}
 		}
 	}
-	return ""
+	return 0
 }

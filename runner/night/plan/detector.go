@@ -9,7 +9,6 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/loop/evidence"
 	"hone/media/annotation"
 	"hone/media/detection"
 	"hone/verdicts/promotion"
@@ -27,8 +26,6 @@ const (
 	// Tonight's model predicts the newest maxUnlabelledWitnesses photographs without an answer, and maxAnsweredWitnesses with one.
 	maxUnlabelledWitnesses = 300
 	maxAnsweredWitnesses   = 60
-	// A class that production has claimed minToRefute times on the answers, and always wrongly, may vanish.
-	minToRefute = 3
 	// The threshold of the drafts is fitted to the newest thresholdAnswers answers. defaultThreshold serves without any labels.
 	thresholdAnswers = 40
 	defaultThreshold = 0.5
@@ -48,26 +45,13 @@ func (Detector) isMeasured(p *Photograph) bool {
 	return hasBoxes
 }
 
-// imageOf returns a prediction with the objects of a photograph's answer, if it has one. Each class has one spelling.
+// imageOf returns a prediction with the objects of a photograph's answer, if it has one.
 func imageOf(p *Photograph, prediction Prediction) detection.Image {
 	var objects []annotation.Object
 	if p.Answer != nil {
 		objects, _ = detection.ObjectsOf(p.Answer) // the callers measure only answers with boxes
 	}
-	return withClassKeys(detection.Image{Found: prediction.Boxes, Objects: objects})
-}
-
-// withClassKeys returns a copy of an image in which the spellings of a class are equal.
-func withClassKeys(image detection.Image) detection.Image {
-	image.Found = slices.Clone(image.Found)
-	image.Objects = slices.Clone(image.Objects)
-	for i := range image.Found {
-		image.Found[i].Class = evidence.ClassKey(image.Found[i].Class)
-	}
-	for i := range image.Objects {
-		image.Objects[i].Class = evidence.ClassKey(image.Objects[i].Class)
-	}
-	return image
+	return detection.Image{Found: prediction.Boxes, Objects: objects}
 }
 
 func productionOf(p *Photograph) Prediction { return p.Production }
@@ -128,8 +112,8 @@ func (d Detector) witnesses(_ *api.Night, candidates Log) Log {
 
 // judge looks for a lost class, and compares the models on the answers. Tonight's model has trained on those, and the models
 // in production had not. So the answers can show a loss, but not that there is none.
-func (d Detector) judge(h *History, tonight *api.Night, e *Evidence) (f findings) {
-	production := h.Standing.Production()
+func (d Detector) judge(_ *Settings, h *History, tonight *api.Night, e *Evidence) (f findings) {
+	production := h.Standing.Champion()
 	if production == nil {
 		return findings{doubt: e.doubtOfFirst(tonight)}
 	}
@@ -143,15 +127,16 @@ func (d Detector) judge(h *History, tonight *api.Night, e *Evidence) (f findings
 
 	// The earlier days would hide a loss that only today's photographs show, and the other way round.
 	threshold := d.threshold(production, answered)
+	claimed := scoreAll(lists.Filter(h.predictedByProduction(tonight, e.Log), d.isMeasured), productionOf)
 	unlabelled := lists.Filter(witnesses, func(p *Photograph) bool { return p.Answer == nil })
 	for _, some := range []Log{unlabelled, Log(unlabelled).Of(tonight.Day)} {
 		lost := detection.Vanished(scoreAll(some, productionOf), scoreAll(some, tonights), threshold, false /* hasLabels */)
-		lost = lists.Filter(lost, func(v detection.Vanishing) bool { return !isRefuted(before, v.Class, threshold) })
-		f.vanished = cmp.Or(f.vanished, describeVanished(e, lost, humanize.Count(len(some), "recent photograph")))
+		lost = lists.Filter(lost, func(v detection.Vanishing) bool { return !d.recordOf(v, claimed, threshold, tonight, e).wasMistaken() })
+		f.vanished = cmp.Or(f.vanished, describeVanished(lost, humanize.Count(len(some), "recent photograph")))
 	}
 	if old := e.Detections[production.Model.Name]; old != nil && e.Detections[tonight.Model.Name] != nil {
 		lost := detection.Vanished(old.Images, e.Detections[tonight.Model.Name].Images, old.Cutoff(), true /* hasLabels */)
-		f.vanished = cmp.Or(f.vanished, describeVanished(e, lost, "the fixed set"))
+		f.vanished = cmp.Or(f.vanished, describeVanished(lost, "the fixed set"))
 	}
 	return f
 }
@@ -165,22 +150,42 @@ func (e *Evidence) doubtOfFirst(tonight *api.Night) string {
 	return "it is the first model, but finds almost no object of the fixed set"
 }
 
-// isRefuted reports whether the answers show that a model's confident detections of a class are false.
-func isRefuted(answers []detection.Scored, class string, threshold float64) bool {
-	var claims []detection.Mark
-	for _, image := range answers {
-		claims = append(claims, lists.Filter(image.Marks, func(m detection.Mark) bool { return m.Class == class && m.Score >= threshold })...)
+// recordOf gathers what is known of a class. answers has production's detections, which count from a threshold on.
+func (Detector) recordOf(
+	v detection.Vanishing, answers []detection.Scored, threshold float64, tonight *api.Night, e *Evidence,
+) classRecord {
+	record := classRecord{share: v.Share, classes: len(e.Classes)}
+	onAnswers := countClass(answers, v.Class, threshold)
+	record.claims = onAnswers.claims
+	record.hits = onAnswers.hits
+	record.isAnswered = onAnswers.objects > 0
+
+	if own := e.Detections[tonight.Model.Name]; own != nil {
+		onFixedSet := countClass(own.Images, v.Class, own.Cutoff())
+		record.recall = float64(onFixedSet.hits) / float64(max(1, onFixedSet.objects))
 	}
-	return len(claims) >= minToRefute && !slices.ContainsFunc(claims, func(m detection.Mark) bool { return m.IsHit })
+	return record
 }
 
-func describeVanished(e *Evidence, lost []detection.Vanishing, where string) string {
+// classCounts has the true objects of a class, its detections from a threshold on, and the hits among those.
+type classCounts struct{ objects, claims, hits int }
+
+func countClass(images []detection.Scored, class string, threshold float64) (counts classCounts) {
+	for _, image := range images {
+		claims := lists.Filter(image.Marks, func(m detection.Mark) bool { return m.Class == class && m.Score >= threshold })
+		counts.objects += image.Objects[class]
+		counts.claims += len(claims)
+		counts.hits += lists.Count(claims, func(m detection.Mark) bool { return m.IsHit })
+	}
+	return counts
+}
+
+func describeVanished(lost []detection.Vanishing, where string) string {
 	if len(lost) == 0 {
 		return ""
 	}
-	class, _ := lists.First(e.Classes, func(class string) bool { return isSameClass(class, lost[0].Class) })
 	return fmt.Sprintf("it has lost the class %s: it finds %s in %s, and production has found %d",
-		humanize.Printable(cmp.Or(class, lost[0].Class)), humanize.Count(lost[0].Has, "such object"), where, lost[0].Had)
+		humanize.Printable(lost[0].Class), humanize.Count(lost[0].Has, "such object"), where, lost[0].Had)
 }
 
 // threshold returns the score from which a night's model is taken at its word. The answers, the newest first, are more like
@@ -214,9 +219,8 @@ type Detections struct {
 	Estimate *detection.Estimate `json:",omitempty"`
 }
 
-// NewDetections scores a detector on the fixed set.
+// NewDetections scores a detector on the fixed set. The classes have the spelling of [Settings].Spell.
 func NewDetections(images []detection.Image) *Detections {
-	images = lists.Map(images, withClassKeys)
 	scored := detection.Score(images)
 	return &Detections{Images: scored, Threshold: detection.Threshold(images), Estimate: detection.MeanPrecision(scored)}
 }

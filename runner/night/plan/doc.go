@@ -8,6 +8,7 @@
 //   - labels.go: the budget of labels, and the draw from two strata
 //   - answers.go: the weights of the answers, and production's figures
 //   - task.go, classifier.go, detector.go: each kind of model's figure, its lead over another, and its lost classes
+//   - vanished.go: whether a class is lost, or was only a mistake of production
 //   - teacher.go: whether the model is trained on the teacher's guesses
 //   - gate.go: which models are compared on the fixed set, and which losses count
 //   - challengers.go: the earlier models that the answers compare with production, and may put in its place

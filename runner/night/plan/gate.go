@@ -36,6 +36,11 @@ type FixedSet struct {
 	Doubt string
 }
 
+// is reports whether an evaluation set is an edition of the fixed set.
+func (s *FixedSet) is(evalSet string) bool {
+	return humanize.Unversioned(evalSet) == humanize.Unversioned(s.Name)
+}
+
 // WithFixedSet returns the terms for tonight's evaluation data, and whether a person has replaced those data. The
 // trainer's results and those of predict are never compared, so a change between the two begins an edition too.
 func (t Terms) WithFixedSet(set *FixedSet) (_ Terms, isEdited bool) {
@@ -61,7 +66,7 @@ func measurementOf(set *FixedSet, night *api.Night) string {
 // NeedsMeasuring reports whether the model in production lacks a figure of tonight's predict on an edition of the fixed
 // set.
 func (h *History) NeedsMeasuring(set *FixedSet, edition string) bool {
-	production := h.Standing.Production()
+	production := h.Standing.Champion()
 	if production == nil || !set.IsMeasured {
 		return false
 	}
@@ -80,7 +85,7 @@ type Rival struct {
 // Rivals returns the model in production, on all real sets, and the best earlier model, on the fixed set unless that is
 // stale.
 func (h *History) Rivals(tonight *api.Night, set *FixedSet) (rivals []Rival) {
-	production := h.Standing.Production()
+	production := h.Standing.Champion()
 	if production == nil {
 		return nil
 	}
@@ -105,7 +110,7 @@ func (h *History) Rivals(tonight *api.Night, set *FixedSet) (rivals []Rival) {
 func (h *History) isFixedSetStale(tonight *api.Night) bool {
 	recent := promotion.RecentFigure(tonight)
 	fixed := promotion.FixedFigure(tonight)
-	if recent == nil || fixed == nil || (fixed.Metric == "") != (recent.Metric == "") || h.Standing.Production() == nil {
+	if recent == nil || fixed == nil || (fixed.Metric == "") != (recent.Metric == "") || h.Standing.Champion() == nil {
 		return false
 	}
 
@@ -115,7 +120,7 @@ func (h *History) isFixedSetStale(tonight *api.Night) bool {
 	if change := h.lastChange(tonight); first != nil && change != nil && change.Day > first.Day {
 		return true
 	}
-	own := h.Standing.FixedFigure(h.Standing.Production())
+	own := h.Standing.FixedFigure(h.Standing.Champion())
 	isComparable := own != nil && own.EvalSet == fixed.EvalSet && strings.EqualFold(own.Metric, recent.Metric)
 	return isComparable && (own.Value < recent.Interval[0] || own.Value > recent.Interval[1])
 }
@@ -134,6 +139,11 @@ type Evidence struct {
 	Predictions map[*Photograph]Prediction
 	// Classes are those that the model was trained on.
 	Classes []string
+	// Log has production's predictions, and the answers.
+	Log Log
+
+	// vanishedClass is set by [History.Decide].
+	vanishedClass string
 }
 
 // Decide sets the comparisons, the state and the reason of tonight's night.
@@ -159,10 +169,11 @@ func (h *History) Decide(s *Settings, tonight *api.Night, e *Evidence) {
 		}
 	}
 
-	found := s.Task.judge(h, tonight, e)
+	found := s.Task.judge(s, h, tonight, e)
 	if found.loss != nil {
 		tonight.Comparisons = append(tonight.Comparisons, *found.loss)
 	}
+	e.vanishedClass = found.vanishedClass
 	conditions.Vanished = found.vanished
 	conditions.Classes = found.classes
 
@@ -182,7 +193,7 @@ func (e *Evidence) comparisons(gate *verdicts.Gate, paired *api.NightComparison,
 		all = append(all, *paired)
 	}
 	for _, set := range gate.Sets {
-		isFixed := humanize.Unversioned(set.EvalSet) == humanize.Unversioned(e.Fixed.Name)
+		isFixed := e.Fixed.is(set.EvalSet)
 		if isFixed && paired != nil {
 			continue
 		}
@@ -198,7 +209,7 @@ func (e *Evidence) comparisons(gate *verdicts.Gate, paired *api.NightComparison,
 func (h *History) lossAgainstExperiment(tonight *api.Night) string {
 	earlier := h.Terms.Experiment
 	own := promotion.FixedFigure(tonight)
-	if h.Standing.Production() != nil || earlier == nil || own == nil || own.Metric != earlier.Metric {
+	if h.Standing.Champion() != nil || earlier == nil || own == nil || own.Metric != earlier.Metric {
 		return ""
 	}
 

@@ -161,9 +161,12 @@ func (h *History) Auditable(log Log, labelled []*Photograph) Log {
 	return Shuffled(log.Unasked(recent, labelled), "audit")
 }
 
-// LostClasses returns the classes in which alone tonight's refused model is worse. Without labels for them, one model that
-// was lucky in a class can keep all better ones out of production.
-func LostClasses(s *Settings, tonight *api.Night) (lost []string) {
+// LostClasses returns the classes in which alone tonight's refused model is worse, and the one that it has lost. Without
+// labels for them, one model that was lucky or mistaken in a class can keep all better ones out of production.
+func LostClasses(s *Settings, tonight *api.Night, e *Evidence) (lost []string) {
+	if e.vanishedClass != "" {
+		lost = append(lost, e.vanishedClass)
+	}
 	for _, comparison := range tonight.Comparisons {
 		if comparison.IsTolerated {
 			continue
@@ -172,11 +175,19 @@ func LostClasses(s *Settings, tonight *api.Night) (lost []string) {
 			return nil
 		}
 		for _, slice := range comparison.Worse {
-			factor, class, _ := strings.Cut(slice, "=")
-			if factor == space.CriterionLabel || factor == s.ClassFactor {
+			if class := s.classOfSlice(slice); class != "" {
 				lost = append(lost, class)
 			}
 		}
 	}
 	return lost
+}
+
+// classOfSlice returns the class that a slice of the server's gate has, or "" if the slice is no class.
+func (s *Settings) classOfSlice(slice string) string {
+	factor, class, _ := strings.Cut(slice, "=")
+	if factor != space.CriterionLabel && factor != s.ClassFactor {
+		return ""
+	}
+	return s.Spell(class)
 }

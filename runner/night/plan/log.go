@@ -8,7 +8,6 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/evidence"
 	"hone/media/detection"
 	"hone/verdicts/promotion"
 )
@@ -68,10 +67,26 @@ type Prediction struct {
 // IsZero reports whether there is no prediction.
 func (p Prediction) IsZero() bool { return p.Model == "" && p.Class == "" && p.Margin == nil }
 
-// isSameClass reports whether two spellings name the same class.
-func isSameClass(a, b string) bool {
-	return a != "" && (a == b || evidence.ClassKey(a) == evidence.ClassKey(b))
+// Spelled returns the prediction with its classes in the spelling of [Settings].Spell.
+func (p Prediction) Spelled(spell func(string) string) Prediction {
+	p.Class = spell(p.Class)
+	p.Boxes = detection.Image{Found: p.Boxes}.WithClasses(spell).Found
+	return p
 }
+
+// Spell gives all classes of a photograph the spelling of [Settings].Spell. The log may predate a renaming.
+func (p *Photograph) Spell(spell func(string) string) {
+	for _, prediction := range []*Prediction{&p.Production, &p.Teacher, &p.Predecessor, &p.Refused} {
+		*prediction = prediction.Spelled(spell)
+	}
+	p.Guess = spell(p.Guess)
+	if p.Answer != nil {
+		p.Answer = new(p.Answer.WithClasses(spell))
+	}
+}
+
+// isSameClass reports whether two spelled names are the same class. "" is no class.
+func isSameClass(a, b string) bool { return a != "" && a == b }
 
 // Log has the photographs of the last [promotion.FigureDays] days, the oldest day first. The history names no example,
 // so the log is a file of the project. Without it, a loop needs new answers for its figure and for the teacher's guard.
@@ -142,12 +157,16 @@ func (l Log) recent(day string) (recent Log) {
 	return lists.Head(recent, maxRecent)
 }
 
-// Witnesses returns the recent photographs on which tonight's model is held against production's logged predictions. An
-// action accepts a model's losses, so only the models since then count.
+// Witnesses returns the recent photographs on which tonight's model is held against production's logged predictions.
 func (h *History) Witnesses(s *Settings, tonight *api.Night, log Log) Log {
+	return s.Task.witnesses(tonight, h.predictedByProduction(tonight, log))
+}
+
+// predictedByProduction returns the recent photographs that have a prediction of production, the newest first. An action
+// accepts a model's losses, so only the models since then count.
+func (h *History) predictedByProduction(tonight *api.Night, log Log) Log {
 	isCounted := lists.Set(lists.Map(h.Standing.Unchosen(), func(n *api.Night) string { return n.Model.Name }))
-	candidates := lists.Filter(log.recent(tonight.Day), func(p *Photograph) bool { return isCounted[p.Production.Model] })
-	return s.Task.witnesses(tonight, candidates)
+	return lists.Filter(log.recent(tonight.Day), func(p *Photograph) bool { return isCounted[p.Production.Model] })
 }
 
 // ToFetch returns the photographs whose files tonight's steps may read.

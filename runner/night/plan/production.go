@@ -37,7 +37,7 @@ func (h *History) Chosen(action, day string) (night *api.Night, err error) {
 	return night, err
 }
 
-// NeedsOnPromotion reports whether the command on_promotion has yet to succeed for the model in production.
+// NeedsOnPromotion reports whether the command on_promotion has yet to succeed for the champion.
 func (h *History) NeedsOnPromotion(s *Settings) bool {
-	return s.HasOnPromotion && h.Standing.Deployed != h.Standing.Production().Model.Name
+	return s.HasOnPromotion && !h.Standing.HasRunOnPromotion
 }

@@ -22,13 +22,13 @@ type Task interface {
 	// candidates are in the order from new to old.
 	witnesses(tonight *api.Night, candidates Log) Log
 	// judge returns what tonight's predictions show against the model.
-	judge(h *History, tonight *api.Night, e *Evidence) findings
+	judge(s *Settings, h *History, tonight *api.Night, e *Evidence) findings
 }
 
 // findings are the result of [Task].judge.
 type findings struct {
-	// vanished describes a class that the model has lost, or is "".
-	vanished string
+	// vanished describes a class that the model has lost, or is "". A classifier also names it in vanishedClass.
+	vanished, vanishedClass string
 	// doubt says why the model must wait for a person, or is "".
 	doubt string
 	// loss is a significant loss on the answers, or nil.

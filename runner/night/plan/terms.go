@@ -15,6 +15,9 @@ type Settings struct {
 	Keep int
 	// ClassFactor is the factor whose levels are the classes, or "".
 	ClassFactor string
+	// Spell returns the class that a name stands for. The decisions compare classes exactly, so each name from an answer,
+	// a model or the server is spelled first.
+	Spell func(name string) string
 	// Space identifies the project's space together with the key camera.
 	Space string
 

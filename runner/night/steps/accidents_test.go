@@ -52,7 +52,7 @@ func TestAPersonOverrulesANightAtAnyMomentC51(t *testing.T) {
 			var chosen string
 			w.meanwhile = map[int]func(){call + 1: func() {
 				w.mustAct(action)
-				chosen = w.history().Standing.Production().Day
+				chosen = w.history().Standing.Champion().Day
 				w.requireProduction(chosen)
 			}}
 
@@ -202,6 +202,41 @@ func TestANightThatAnotherCopyHasOvertakenRecordsNothingC51(t *testing.T) {
 
 		if err == nil || w.record.Revision != revision {
 			t.Errorf("overtaken before %q, the night has added %d entries: %v", rehearsal.calls[call], w.record.Revision-revision, err)
+		}
+	}
+}
+
+func TestAFailedDeploymentLeavesTheEarlierModelInProductionC51(t *testing.T) {
+	days := ordinaryDays(2)
+	for _, isDetector := range []bool{false, true} { // only the classifier has on_promotion
+		before := newWorld(t, 1)
+		before.isDetector = isDetector
+		before.playDay(days[0])
+		before.beginDay(days[1])
+		rehearsal := before.clone()
+		rehearsal.mustPlay()
+
+		for call := slices.Index(rehearsal.calls, "ask"); call < len(rehearsal.calls); call++ {
+			for _, kills := range []bool{false, true} {
+				w := before.clone()
+				_ = w.playNight(fault{call: call + 1, kills: kills})
+
+				// A command that cannot record a deployment has replaced the model, but does not claim that.
+				summary := w.summary()
+				named := dayOfModel(summary.Production.Name)
+				isUnconfirmed := w.history().Standing.IsPending && named == days[0].date && w.inProduction == days[1].date
+				mayBeUnconfirmed := w.faultyCall() == "record" || (kills && w.faultyCall() == "on_promotion")
+				hasModel := w.inProduction == named && (isDetector || w.delivered == named)
+				if !hasModel && (!isUnconfirmed || !mayBeUnconfirmed) {
+					t.Errorf("after a fault in %q, the folder has %s and on_promotion has got %s, but: %s",
+						w.faultyCall(), w.inProduction, w.delivered, summary.Why)
+				}
+
+				w.mustPlay()
+				if summary := w.summary(); dayOfModel(summary.Production.Name) != days[1].date || summary.Undeployed != nil {
+					t.Errorf("after the repair: %s", summary.Why)
+				}
+			}
 		}
 	}
 }

@@ -24,6 +24,9 @@ type day struct {
 	alert string
 	// classes are in the order of their numbers.
 	classes []string
+	// renamed has the present name for each former name of a class. No photograph shows the class absent.
+	renamed map[string]string
+	absent  string
 	// design and tests identify the generator and the evaluation data.
 	design, tests string
 	// errorRate is that of the night's model. A detector that lacksClass reports no total for one class.
@@ -32,6 +35,8 @@ type day struct {
 	// The night's model has further dailyErrors on the camera's photographs, and never finds lostClass in them.
 	dailyErrors float64
 	lostClass   string
+	// The night's model takes falseShare of the camera's photographs for the class absent.
+	falseShare float64
 	// The models up to the day hardFor fail on three quarters of the day's photographs.
 	hardFor string
 	// isSkipped is set if the night's command does not run. action is a person's, before the night.

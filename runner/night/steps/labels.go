@@ -51,6 +51,9 @@ func (l *Loop) readRecent(ctx context.Context, night *api.Night) (r recent, _ er
 		current = append(current, photographs...)
 	}
 	r.log = stored.Renewed(current, r.labelled, answers.Open)
+	for _, p := range slices.Concat(r.log, r.labelled) {
+		p.Spell(l.Settings.Spell)
+	}
 	return r, nil
 }
 
@@ -94,7 +97,7 @@ func (a *attempt) askForLabels(ctx context.Context) error {
 // draft gives the drawn photographs the predictions of the model that is in production after the decision. Until one is,
 // tonight's stands in.
 func (a *attempt) draft(drawn plan.Log) {
-	night := a.loop.History.Standing.Production()
+	night := a.loop.History.Standing.Champion()
 	predictionOf := func(p *plan.Photograph) plan.Prediction { return p.Production }
 	if night == nil || a.night.State == api.NightPromoted {
 		night = a.night
@@ -114,7 +117,7 @@ func (a *attempt) draw(ctx context.Context, tonight plan.Log) error {
 	candidates := a.log.Unasked(tonight, a.labelled)
 	count := a.loop.History.LabelsToAsk(a.settings, a.night, a.log)
 	for {
-		ranked := plan.ByDoubt(candidates, a.doubtOf, plan.LostClasses(a.settings, a.night))
+		ranked := plan.ByDoubt(candidates, a.doubtOf, plan.LostClasses(a.settings, a.night, &a.evidence))
 		drawn := plan.Draw(a.night, candidates, ranked, count)
 		usable, err := a.world.Photographs.WithoutTestImages(ctx, drawn)
 		if err != nil {
@@ -167,7 +170,7 @@ func (l *Loop) Audit(ctx context.Context, count int) (asked int, _ error) {
 	if len(drawn) == 0 {
 		return 0, loop.Conflict("", "the loop %s has no recent photograph left to label: wait for the next night", l.History.Name)
 	}
-	production := cmp.Or(l.History.Standing.Production(), last)
+	production := cmp.Or(l.History.Standing.Champion(), last)
 	l.Settings.Task.Draft(r.log, drawn, production, func(p *plan.Photograph) plan.Prediction { return p.Production })
 	for _, night := range l.History.LoggedNights(l.History.Standing.Last()) {
 		own := drawn.Of(night.Day) // a request is for one night's photographs

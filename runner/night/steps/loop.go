@@ -56,6 +56,8 @@ func (l *Loop) change(ctx context.Context, entry api.LoopEntry, terms plan.Terms
 	if err != nil {
 		return err
 	}
+	isChoice := entry.Action == api.LoopPromote || entry.Action == api.LoopRollback
+	entry.IsPending = isChoice || (entry.Night != nil && entry.Night.State == api.NightPromoted)
 	change := api.LoopChange{Revision: l.History.Revision, LoopEntry: entry, Terms: string(encoded)}
 	_, err = l.World.Server.ChangeLoop(ctx, l.History.Name, change)
 	if err == nil {
@@ -74,26 +76,26 @@ func (l *Loop) change(ctx context.Context, entry api.LoopEntry, terms plan.Terms
 	return err
 }
 
-// addAction is like change, but tries again for as long as the same model is in production.
+// addAction is like change, but tries again for as long as the same model is the champion.
 func (l *Loop) addAction(ctx context.Context, entry api.LoopEntry) error {
-	production := l.inProduction()
+	champion := l.champion()
 	for {
 		err := l.change(ctx, entry, l.History.Terms)
-		if !errors.Is(err, errOutdated) || l.inProduction() != production {
+		if !errors.Is(err, errOutdated) || l.champion() != champion {
 			return err
 		}
 	}
 }
 
-// inProduction returns the name of the history's model in production, or "".
-func (l *Loop) inProduction() string {
-	if night := l.History.Standing.Production(); night != nil {
+// champion returns the name of the model that was last promoted or restored, or "".
+func (l *Loop) champion() string {
+	if night := l.History.Standing.Champion(); night != nil {
 		return night.Model.Name
 	}
 	return ""
 }
 
-// Act takes a person's action, and deploys the model that is then in production. day names the night whose model
+// Act takes a person's action, and deploys the champion. day names the night whose model
 // api.LoopPromote promotes.
 func (l *Loop) Act(ctx context.Context, action, day string, by api.Steer) error {
 	chosen, err := l.History.Chosen(action, day)
@@ -118,12 +120,12 @@ func (l *Loop) Act(ctx context.Context, action, day string, by api.Steer) error 
 		return err
 	}
 	if err := l.deploy(ctx); err != nil {
-		return fmt.Errorf("the action is recorded, but the model in production is not deployed: %w", err)
+		return fmt.Errorf("the action is recorded, but its model is not deployed: %w", err)
 	}
 	return nil
 }
 
-// Deploy deploys the model in production, unless the history is not that of this copy of the project.
+// Deploy deploys the champion, unless the history is not that of this copy of the project.
 func (l *Loop) Deploy(ctx context.Context) error {
 	if err := l.History.CheckBegun(); err != nil {
 		return err
@@ -139,18 +141,18 @@ func (l *Loop) Deploy(ctx context.Context) error {
 }
 
 // deploy brings the folder production in line with the history, and runs on_promotion until that has succeeded once.
-// The history gets each failure, which raises an alert, and the success that ends the alert.
+// The history gets each failure, which raises an alert, and the success, from which on the champion is in production.
 //
 // A person's command and a night may deploy at the same time. Each therefore reads the history again afterwards, and deploys
 // once more if its model is no longer the right one.
 func (l *Loop) deploy(ctx context.Context) error {
-	if l.inProduction() == "" || l.unknown != "" {
+	if l.champion() == "" || l.unknown != "" {
 		return nil
 	}
 
 	needsCommand := l.History.NeedsOnPromotion(&l.Settings)
 	for {
-		night := l.History.Standing.Production()
+		night := l.History.Standing.Champion()
 		entry, failure := l.deliver(ctx, night, needsCommand)
 		err := l.recordDelivery(ctx, entry, needsCommand || failure != nil)
 		if !errors.Is(err, errOutdated) {
@@ -162,12 +164,12 @@ func (l *Loop) deploy(ctx context.Context) error {
 
 // deliver publishes a night's model, and returns the entry that says how that went.
 func (l *Loop) deliver(ctx context.Context, night *api.Night, needsCommand bool) (api.LoopEntry, error) {
-	entry := api.LoopEntry{Action: api.LoopDeployed, Model: night.Model.Name}
+	entry := api.LoopEntry{Action: api.LoopDeployed, Model: night.Model.Name, IsFolderOnly: !needsCommand}
 	failure := l.World.Production.Publish(night)
 	if failure != nil {
 		entry.Reason = "the folder hone-results/production could not be updated"
 	} else if needsCommand {
-		failure = l.World.Production.OnPromotion(ctx, night)
+		failure = l.runOnPromotion(ctx, night)
 	}
 
 	if failure != nil {
@@ -176,15 +178,35 @@ func (l *Loop) deliver(ctx context.Context, night *api.Night, needsCommand bool)
 	return entry, failure
 }
 
-// recordDelivery adds an entry if it is news, or ends an alert. It returns errOutdated if another model is in production.
+// runOnPromotion runs that command, which may restart a service that reads the folder production. If it fails, the folder
+// gets the earlier model again, so that both have the model that the history has in production.
+func (l *Loop) runOnPromotion(ctx context.Context, night *api.Night) error {
+	err := l.World.Production.OnPromotion(ctx, night)
+	if earlier := l.History.Standing.Deployed(); err != nil && earlier != nil {
+		return errors.Join(err, l.World.Production.Publish(earlier))
+	}
+	return err
+}
+
+// resume completes a deployment that a killed command or the web UI has left, or else repairs the folder production. The
+// deployment after the night's decision reports any error.
+func (l *Loop) resume(ctx context.Context) {
+	if l.History.Standing.IsPending {
+		_ = l.deploy(ctx)
+	} else if night := l.History.Standing.Deployed(); night != nil && l.unknown == "" {
+		_ = l.World.Production.Publish(night)
+	}
+}
+
+// recordDelivery adds an entry if it is news, or ends an alert. It returns errOutdated if there is another champion.
 func (l *Loop) recordDelivery(ctx context.Context, entry api.LoopEntry, isNews bool) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout) // the command may have exceeded the time limit
 	defer cancel()
-	if s := l.History.Standing; isNews || s.FailedDeployment != nil || s.AwaitsDeployment {
+	if s := l.History.Standing; isNews || s.FailedDeployment != nil || s.IsPending {
 		return l.addAction(ctx, entry)
 	}
 
-	if err := l.refresh(ctx); err != nil || l.inProduction() == entry.Model {
+	if err := l.refresh(ctx); err != nil || l.champion() == entry.Model {
 		return err
 	}
 	return errOutdated

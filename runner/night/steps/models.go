@@ -50,7 +50,7 @@ func (a *attempt) train(ctx context.Context) error {
 	}
 	training := &Training{
 		Night:      a.night,
-		Production: a.loop.History.Standing.Production(),
+		Production: a.loop.History.Standing.Champion(),
 		Datasets:   a.terms.FurtherDatasets(),
 		Labels:     labels,
 		Answers:    a.datasets,
@@ -103,7 +103,7 @@ func (a *attempt) measure(ctx context.Context) (err error) {
 // measureProduction measures the model in production on the fixed set. If predict fails on that model, its earlier
 // results count, and without any a person decides.
 func (a *attempt) measureProduction(ctx context.Context, evalSet string) error {
-	production, err := a.world.Production.Model(a.loop.History.Standing.Production())
+	production, err := a.world.Production.Model(a.loop.History.Standing.Champion())
 	if err != nil {
 		return err
 	}
@@ -157,6 +157,7 @@ func (a *attempt) compare(ctx context.Context) error {
 	}
 
 	a.evidence.Classes = lists.SortedValues(model.Classes)
+	a.evidence.Log = a.log
 	history.Decide(a.settings, a.night, &a.evidence)
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop/evidence"
 	"hone/loop/statistics"
 	"hone/media/annotation"
 	"hone/media/detection"
@@ -27,6 +28,8 @@ const (
 	fixedSet      = "held-out"
 	fixedExamples = 90
 )
+
+var fixedClasses = []string{"bolt", "nut", "washer"}
 
 // The calls that a night survives with a warning, because they concern an earlier model.
 const (
@@ -53,6 +56,7 @@ type model struct {
 	lacksClass         bool
 	dailyErrors        float64
 	lostClass          string
+	falseShare         float64
 	isSealed, isCopied bool
 	savedClasses       map[int]string
 	// results are by evaluation set. Only the newest edition is kept.
@@ -97,6 +101,7 @@ func (w *world) Train(_ context.Context, t *steps.Training) error {
 	err := w.do("train", func() {
 		d := w.today
 		w.byDay[day] = model{errorRate: d.errorRate, classes: classes, lacksClass: d.lacksClass, dailyErrors: d.dailyErrors, lostClass: d.lostClass}
+		w.changeModel(day, func(m *model) { m.falseShare = d.falseShare })
 		for _, p := range slices.Concat(t.Labels, guessed) {
 			if id := idOf(p.Digest); w.firstTrained[id] == "" {
 				w.firstTrained[id] = day
@@ -131,7 +136,7 @@ func (w *world) believe(unlabelled plan.Log) *plan.Beliefs {
 
 // classify returns a photograph's class if a classifier has that class and is right, and otherwise another one.
 func (w *world) classify(id int, classes []string, isRight bool) string {
-	own := slices.Index(classes, w.classes[id])
+	own := slices.Index(classes, evidence.NewClasses(w.today.renamed).SpellAs(classes)(w.classes[id]))
 	if isRight && own >= 0 {
 		return classes[own]
 	}
@@ -163,6 +168,9 @@ func (w *world) Predict(_ context.Context, m steps.Model, photographs plan.Log) 
 		prediction := plan.Prediction{Margin: new(ease + 0.5*math.Sqrt(w.uniform(-3, id)))}
 		prediction.Model = m.Night.Model.Name
 		prediction.Class = w.classify(id, classes, ease >= errorRate && w.classes[id] != own.lostClass)
+		if w.uniform(-5, id) < own.falseShare {
+			prediction.Class = w.today.absent
+		}
 		if w.isDetector {
 			prediction = plan.Prediction{Model: prediction.Model, Boxes: w.detect(m.Night, id, prediction.Class)}
 		}
@@ -227,8 +235,9 @@ func (w *world) evaluate(m steps.Model, evalSet string, ids []int, classOf func(
 	}
 
 	known := slices.Collect(maps.Values(own.classes))
+	spell := evidence.NewClasses(w.today.renamed).SpellAs(known)
 	results := lists.Map(ids, func(id int) outcome {
-		return outcome{id: id, class: classOf(id), isCorrect: w.ease(m.Night, id) >= own.errorRate && slices.Contains(known, classOf(id))}
+		return outcome{id: id, class: classOf(id), isCorrect: w.ease(m.Night, id) >= own.errorRate && slices.Contains(known, spell(classOf(id)))}
 	})
 
 	return w.do(call, func() {
@@ -242,7 +251,7 @@ func (w *world) Edition(_ context.Context, number int) string {
 
 func (w *world) OnFixedSet(ctx context.Context, m steps.Model, edition int) (int64, error) {
 	ids := lists.Tabulate(fixedExamples, func(i int) int { return edition<<24 + i })
-	classOf := func(id int) string { return []string{"bolt", "nut", "washer"}[id%3] }
+	classOf := func(id int) string { return fixedClasses[id%3] }
 	return fixedExamples, w.evaluate(m, w.Edition(ctx, edition), ids, classOf)
 }
 
@@ -293,6 +302,10 @@ func (w *world) Compare(_ context.Context, names [2]string, scope verdicts.Scope
 		set.EvalSet = name
 		set.Everything.A = 1 - accuracyOf(earlier.results[name])
 		set.Everything.B = 1 - accuracyOf(later.results[name])
+		for _, class := range fixedClasses {
+			ofClass := lists.Filter(later.results[name], func(o outcome) bool { return o.class == class })
+			set.Slices = append(set.Slices, api.ImpactSlice{Name: "label=" + class, B: 1 - accuracyOf(ofClass)})
+		}
 		index := len(gate.Sets)
 		gate.Sets = append(gate.Sets, set)
 

@@ -55,7 +55,7 @@ type step struct {
 	take func(context.Context) error
 }
 
-// Play takes a night to its decision, unless it has one, and deploys the model in production. It repeats no work
+// Play takes a night to its decision, unless it has one, and deploys the champion. It repeats no work
 // that an earlier attempt has finished. An error other than a [Refusal] or a [Failure] is that of the deployment.
 func (l *Loop) Play(ctx context.Context, turn plan.Turn) error {
 	runner, edit, err := l.World.Project.Identify()
@@ -78,9 +78,7 @@ func (l *Loop) Play(ctx context.Context, turn plan.Turn) error {
 	if err := a.begin(ctx, turn.Day, edit); err != nil {
 		return Refusal{err}
 	}
-	if production := l.History.Standing.Production(); production != nil && l.unknown == "" {
-		_ = l.World.Production.Publish(production) // the last command may have been killed; deploy reports an error
-	}
+	l.resume(ctx)
 
 	name, err := take(ctx, []step{
 		{"run the setup", l.World.Project.SetUp},
@@ -202,7 +200,7 @@ func (a *attempt) recordDecision(ctx context.Context) error {
 	// If this step fails, a repeated night discards tonight's figures, so the terms must not claim a measurement yet.
 	final := a.terms
 	if a.isProductionMeasured {
-		final = final.WithMeasurement(a.evidence.Fixed, a.loop.History.Standing.Production())
+		final = final.WithMeasurement(a.evidence.Fixed, a.loop.History.Standing.Champion())
 	}
 	if a.night.State == api.NightPromoted {
 		if err := a.world.Production.Keep(a.night); err != nil {
@@ -231,7 +229,7 @@ func (a *attempt) fail(ctx context.Context, step string, cause error) *Failure {
 	// An earlier promotion must not wait for a night that succeeds.
 	if failure.Unrecorded == nil && ctx.Err() == nil {
 		if err := a.loop.deploy(ctx); err != nil {
-			a.world.Warnf("The model in production is not deployed: %v.", err)
+			a.world.Warnf("The model %s is not deployed: %v.", a.loop.champion(), err)
 		}
 	}
 	return failure

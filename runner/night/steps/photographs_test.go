@@ -80,7 +80,8 @@ func (w *world) beginDay(d day) {
 
 func (w *world) photograph(count int) {
 	for range count {
-		class := w.today.classes[len(w.classes)%len(w.today.classes)]
+		shown := lists.Filter(w.today.classes, func(class string) bool { return class != w.today.absent })
+		class := shown[len(w.classes)%len(shown)]
 		if w.uniform(-1, len(w.classes)) < w.today.strangers {
 			class = stranger
 		}

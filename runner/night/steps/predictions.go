@@ -13,6 +13,15 @@ import (
 
 // This file applies the models and the teacher to the camera's photographs, and logs their predictions.
 
+// predict applies a model to some photographs, and spells its classes. They may have been renamed since its training.
+func (a *attempt) predict(ctx context.Context, model Model, photographs plan.Log) (map[*plan.Photograph]plan.Prediction, error) {
+	predictions, err := a.world.Evaluator.Predict(ctx, model, photographs)
+	for p, prediction := range predictions {
+		predictions[p] = prediction.Spelled(a.settings.Spell)
+	}
+	return predictions, err
+}
+
 // logEarlier logs the predictions of an earlier model, unless an earlier attempt has. If predict fails on that model, the
 // night goes on without them.
 func (a *attempt) logEarlier(
@@ -27,7 +36,7 @@ func (a *attempt) logEarlier(
 		return err
 	}
 
-	predictions, err := a.world.Evaluator.Predict(ctx, model, photographs)
+	predictions, err := a.predict(ctx, model, photographs)
 	if err != nil && ctx.Err() == nil {
 		a.world.Warnf("The model %s is not measured on tonight's photographs: %v.", night.Model.Name, err)
 	}
@@ -44,7 +53,7 @@ func (a *attempt) applyProduction(ctx context.Context) error {
 	if err := a.world.Photographs.FetchRecent(ctx, history.ToFetch(a.settings, a.night, a.log)); err != nil {
 		return err
 	}
-	if night := cmp.Or(history.Standing.Production(), history.Standing.LastDecided()); night != nil {
+	if night := cmp.Or(history.Standing.Deployed(), history.Standing.Champion(), history.Standing.LastDecided()); night != nil {
 		fieldOf := func(p *plan.Photograph) *plan.Prediction { return &p.Production }
 		if err := a.logEarlier(ctx, night, a.log.Of(a.night.Day), fieldOf); err != nil {
 			return err
@@ -72,6 +81,7 @@ func (a *attempt) correctProduction(ctx context.Context) error {
 
 // guess applies the guard to the teacher's beliefs, and returns the photographs that tonight's model gets with a guess.
 func (a *attempt) guess(ctx context.Context, unlabelled plan.Log, beliefs *plan.Beliefs) (plan.Log, error) {
+	beliefs.Classes = lists.Map(beliefs.Classes, a.settings.Spell)
 	a.night.Teacher = a.log.Teach(a.night.Day, unlabelled, beliefs)
 	guessed := lists.Filter(unlabelled, func(p *plan.Photograph) bool { return p.Guess != "" && p.Fault == "" })
 	guessed, err := a.world.Photographs.WithoutTestImages(ctx, guessed)
@@ -95,7 +105,7 @@ func (a *attempt) applyNewModel(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.evidence.Predictions, err = a.world.Evaluator.Predict(ctx, model, photographs)
+	a.evidence.Predictions, err = a.predict(ctx, model, photographs)
 	return err
 }
 

@@ -163,7 +163,7 @@ func (w *world) requireNothingDue() {
 	if want := len(w.answers); night.Model.Labels != want {
 		fail("the model has trained on %d of the %d labels", night.Model.Labels, want)
 	}
-	if production := h.Standing.Production(); production != nil && !w.isDetector && w.delivered != production.Day {
+	if production := h.Standing.Champion(); production != nil && !w.isDetector && w.delivered != production.Day {
 		fail("on_promotion has last got the model of %s, and production has that of %s", w.delivered, production.Day)
 	}
 	if !plan.HasPhotographs(night) {
@@ -190,7 +190,7 @@ func (w *world) requireNothingDue() {
 func (w *world) requireProductionOrAlert(commandErr error) {
 	w.t.Helper()
 	standing := w.history().Standing
-	production := standing.Production()
+	production := standing.Champion()
 	canRecord := !slices.Contains([]string{"record", "read the history", "identify", "inspect"}, w.faultyCall())
 	if production == nil || errors.Is(commandErr, errKilled) || !canRecord {
 		return

@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 	"hone/verdicts/promotion"
@@ -160,6 +161,7 @@ func (w *world) command(f fault, run func(*steps.Loop) error) (err error) {
 		IsScored:       true,
 		HasTeacher:     !w.isDetector,
 		Keep:           7,
+		Spell:          evidence.NewClasses(w.today.renamed, w.today.classes).Spell,
 		Space:          fmt.Sprint(w.today.classes),
 		HasPhotographs: true,
 		HasPredict:     true,
