@@ -15,6 +15,8 @@ import (
 	"hone/tests/long"
 )
 
+const manyUnits = "name: c\nseed: 7\nsamples: 1000\n"
+
 func (w *world) waitsFor(text string) {
 	w.T.Helper()
 	if got := w.Show("c").Waiting; !strings.Contains(got, text) || (got == "") != (text == "") {
@@ -45,7 +47,7 @@ func TestACampaignWaitsForTheDisksOfItsWorkers(t *testing.T) {
 // C19.
 func TestAFullStagingStopsLeasesButNotTheGates(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		w.Campaign(coordinatortest.OneRound + "unit_size: 5\n")
+		w.Campaign(manyUnits)
 		ann := w.Join("ann")
 		units := w.Next(ann, 10)
 
@@ -68,7 +70,7 @@ func TestAFullStagingStopsLeasesButNotTheGates(t *testing.T) {
 // C19.
 func TestAFullStagingDropsOnlyTheUnitsOfLostWorkers(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		w.Campaign(coordinatortest.OneRound + "unit_size: 5\n")
+		w.Campaign(manyUnits)
 		ann := w.Join("ann")
 		bob := w.Join("bob")
 		awaited := w.Next(ann, 2)
@@ -90,7 +92,7 @@ func TestAFullStagingDropsOnlyTheUnitsOfLostWorkers(t *testing.T) {
 // C19.
 func TestAFullDiskIsNoFailureOfTheGenerator(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		w.Campaign("name: c\nseed: 7\nsamples: 3\nunit_size: 1\n")
+		w.Campaign("name: c\nseed: 7\nsamples: 30\n")
 		ann := w.Join("ann")
 		w.Accepted(ann, "ann", w.Next(ann, 1)[0])
 
@@ -104,7 +106,7 @@ func TestAFullDiskIsNoFailureOfTheGenerator(t *testing.T) {
 		}
 
 		w.Work(ann, "ann")
-		if c := w.Show("c"); c.Committed != 3 || c.Rejected != 0 {
+		if c := w.Show("c"); c.Committed != 30 || c.Rejected != 0 {
 			t.Errorf("the campaign is %s, with %d committed and %d rejected samples", c.State, c.Committed, c.Rejected)
 		}
 	})
@@ -120,7 +122,7 @@ func TestAWorkerKeepsAllItsUnitsWhileTheStorageFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-				w.Campaign(coordinatortest.OneRound + "unit_size: 1\n")
+				w.Campaign(manyUnits)
 				ann := w.Join("ann")
 				units := w.Next(ann, leader.MaxKept(2)+5)
 				w.FailWrites("parts", cause)

@@ -425,7 +425,10 @@ func (c *checker) posts(receipts []receipt, posters int) {
 				continue
 			}
 
-			sample, _ := rows["sample"][i].(string)
+			sample := ""
+			if column := rows["sample"]; column != nil { // a part omits it if no row names a sample
+				sample, _ = column[i].(string)
+			}
 			got = append(got, postedRow{Example: rows["example"][i].(string), Sample: sample,
 				Correct: rows["correct"][i].(bool), Loss: rows["loss"][i].(int64)})
 
