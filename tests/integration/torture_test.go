@@ -124,7 +124,7 @@ type result struct {
 // judges it.
 func tortured(t *testing.T, seed uint64, length time.Duration, choose func([]torment) []torment) (out result) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), length+10*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), length+20*time.Minute) // after a storage fault, a campaign may wait minutes for a probe
 	defer cancel()
 	random := rand.New(rand.NewPCG(seed, 0))
 	r := newRack(t, ctx)
