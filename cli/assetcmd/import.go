@@ -200,6 +200,9 @@ func runImport(ctx context.Context, cmd *cli.Command, path string) error {
 		cmdutil.Notef(cmd, "The assets are private to %s. To share them, repeat the import with --visibility public.",
 			result.PrivateTo)
 	}
+	if o.Visibility == loop.PrivateAssets && result.Replaced > 0 {
+		cmdutil.Notef(cmd, "Spaces that draw these assets already keep them, unless hone asset withdraw ends their use.")
+	}
 
 	isFailure := func(r importer.Rejection) bool { return r.Gate != importer.GateDuplicate }
 	if slices.ContainsFunc(result.Rejected, isFailure) {
