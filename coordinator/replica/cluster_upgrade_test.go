@@ -63,7 +63,7 @@ func TestRollingUpgrade(t *testing.T) {
 				t.Errorf("versions %v after %d of 3 nodes were upgraded", got, i)
 			}
 
-			newer := state.Command{Import: &state.Import{PrivateTo: "ann"}}
+			newer := state.Command{HideSpace: &state.HideSpace{Space: "s", Owner: "ann"}}
 			if _, err := c.AwaitLeader("").Propose(t.Context(), newer); !errors.Is(err, loop.ErrConflict) {
 				t.Errorf("a command of the latest version after %d of 3 nodes were upgraded: %v", i, err)
 			}

@@ -199,7 +199,7 @@ func TestTestImagesAreSentOnlyWhereNoOtherTeamCanReadThemC53(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		spaceKeys, ignored, wantOutput string
-		isSent                             bool
+		isSent                         bool
 	}{
 		"a space without an owner":      {"", "", "Not sending the test images", false},
 		"a space that its owner shares": {"owner: vision, visibility: public,", "", "Not sending the test images", false},
