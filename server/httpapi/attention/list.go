@@ -106,7 +106,7 @@ func List(f *Facts) []api.Attention {
 		}
 	}
 
-	items = slices.Concat(items, f.losses(), f.restoredWebhooks())
+	items = append(items, slices.Concat(f.losses(), f.restoredWebhooks())...)
 	for _, h := range f.Held {
 		items = append(items, api.Attention{
 			Kind:    api.AttentionWorker,

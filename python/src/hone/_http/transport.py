@@ -35,6 +35,8 @@ class Transport:
     Runs and datasets need only this part. They cannot import the client, because its rounds create runs.
     """
 
+    _project: ProjectServer | None = None  # a checkpoint may have a pickled client without this attribute
+
     def __init__(self, server: str | None = None, *, patience: float | None = None, token: str | None = None) -> None:
         self._given = server or os.environ.get("HONE_SERVER", "")
         self._has_explicit_server = bool(server or token)  # a token lists its servers
