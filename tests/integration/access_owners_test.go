@@ -35,7 +35,7 @@ const (
 // vision. An empty list means that the route changes nothing that has an owner.
 func foreignChanges(digest string) map[string][]attempt {
 	changes := map[string][]attempt{
-		"POST /v1/assets":  {}, // all tuners share the catalogue
+		"POST /v1/assets":  {}, // each owner has assets of its own, and all share the public ones
 		"POST /v1/samples": {}, "POST /v1/samples/descriptions": {}, "POST /v1/sql": {}, "POST /v1/session/code": {},
 		"POST /v1/campaigns/{name}/simulate": {}, "POST /v1/campaigns/{name}/rounds/{number}/replay": {},
 

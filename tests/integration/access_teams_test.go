@@ -101,7 +101,7 @@ func ownersLimitChanges(g *guarded, ann, bob string) {
 	g.wants(200, ann, "POST /v1/campaigns/idle/pause", `{"author":"bob","reason":"too dark"}`, `"author":"ann"`)
 	g.wants(200, ann, "POST /v1/campaigns/idle/resume", "", `"author":"ann"`)
 
-	const rows = `[{"example":"a","scenario":{"light":"low"},"correct":true}]`
+	const rows = `[{"example":"a","scenario":{"light":"low"},"correct":true,"origin":"synthetic"}]`
 	g.wants(200, bob, "POST /v1/outcomes?space=shapes&model=asr@1", rows)
 	g.wants(200, bob, "POST /v1/outcomes?space=shapes&model=asr@2", rows)
 	g.wants(403, ann, "POST /v1/outcomes?space=shapes&model=asr@3", rows, "model asr belongs to speech")
