@@ -73,7 +73,7 @@ func foreignChanges(digest string) map[string][]attempt {
 		add(attempt{name: name}, "PUT /v1/staging/", "{worker}/{unit}/{name}")
 		add(attempt{body: publish}, "POST /v1/", "datasets")
 		add(attempt{body: `{"publish":` + publish + `}`}, "POST /v1/", "operations")
-		add(attempt{body: `{"import":{"name":"` + name + `",` + someImport + `}}`}, "POST /v1/", "operations")
+		add(attempt{body: `{"import":{"name":"` + name + `","protected":true,` + someImport + `}}`}, "POST /v1/", "operations") // the space would refuse other data first
 	}
 	return changes
 }
