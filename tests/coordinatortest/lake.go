@@ -232,7 +232,7 @@ func (l *Lake) StagedUnits(_ context.Context, worker string) ([]loop.Unit, error
 	return slices.Collect(maps.Values(all)), nil
 }
 
-// Versioned returns false, like a directory-backed lake.
+// Retention reports that nothing is kept, like a directory-backed lake.
 func (l *Lake) Retention(context.Context) api.BucketRetention { return api.BucketRetention{} }
 
 // StagingWorkers lists the workers that have staged files.

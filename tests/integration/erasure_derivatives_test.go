@@ -134,7 +134,7 @@ func TestAnErasureTakesTheFilesOfASamplesCallC35(t *testing.T) {
 			return fmt.Sprintf(`campaign = '%s' AND attempt = 0 AND "index" = %d`, name, index)
 		}
 		if c.isWithdrawn {
-			e.try("", 0, "", "sample", "withdraw", e.query("SELECT digest FROM people.samples WHERE "+firstAttempt(1)))
+			e.try("", 0, "", "sample", "withdraw", e.query("SELECT digest FROM people.samples WHERE %s", firstAttempt(1)))
 		}
 		isStored := func(campaign string) bool {
 			archive, err := callfiles.Open(callFilesOf(loop.Unit{Campaign: campaign, Round: 1, Domain: sample.Train, Count: 4}, 0).Bytes)

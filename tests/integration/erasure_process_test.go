@@ -61,7 +61,7 @@ func (notes) Make(ctx context.Context, w gpuworker.Work, emit func(uint64, []loo
 // callFilesOf returns the files of a unit's call for one of its samples.
 func callFilesOf(u loop.Unit, index uint64) loop.Member {
 	table := fstest.MapFS{"table.csv": {Data: fmt.Appendf(nil, "rows of %s", u.ID())}}
-	call, _ := callfiles.Pack(table, []string{"table.csv"}, 0, int(u.Count))
+	call, _ := callfiles.Pack(table, []string{"table.csv"}, 0, u.Count)
 	archive, _ := call.ArchiveOf(0, fmt.Sprint(index))
 	return loop.Member{Ext: callfiles.Member, Bytes: archive}
 }
