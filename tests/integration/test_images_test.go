@@ -218,9 +218,11 @@ func TestTestImagesAreSentOnlyWhereNoOtherTeamCanReadThemC53(t *testing.T) {
 			p.environment = []string{"HONE_TOKEN=" + g.token("cron", api.RoleOperator)} // its own worker may generate
 			p.server = g.client.Servers.Turn()[0]
 
-			stdout, stderr := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(1))
+			stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(1))
 
-			requireOutput(t, stdout+stderr, c.wantOutput)
+			log, err := os.ReadFile(filepath.Join(p.dir, "hone-results/c-nightly/logs", dayOfNight(1)+".log"))
+			noError(t, err)
+			requireOutput(t, stdout+string(log), c.wantOutput)
 			datasets := g.wants(200, g.client.Token, "GET /v1/datasets", "")
 			if strings.Contains(datasets, "test-images") != c.isSent {
 				t.Errorf("the server has the datasets %s", datasets)
