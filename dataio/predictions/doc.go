@@ -16,7 +16,8 @@
 //
 // # Failures
 //
-// A file that is malformed, is too large or names no image is an error, and so is a detection in an unknown image. If only the classes are ambiguous, the table has
-// its margins, and [Table].Unclear says what to add. A model's poor answers can make a clear layout look ambiguous, so
-// the [Findings] of one table settle the later tables of the same command.
+// A file that is malformed, is too large or names no image is an error, and so is a detection in an unknown image. If
+// only the classes are ambiguous, the table has its margins, and [Table].Unclear says what to add. A model's poor
+// answers can make a clear layout look ambiguous, so the [Findings] of one table settle the later tables of the same
+// command.
 package predictions
