@@ -3,7 +3,6 @@
 version: "2"
 
 run:
-  build-tags: [duckdb_arrow] # analytics does not build without it
   timeout: 0s # none: CI runs the linter at the lowest priority, beside the tests
   allow-serial-runners: true # concurrent runs wait for each other
   relative-path-mode: gomod

@@ -1,11 +1,5 @@
 # Shortcuts for commands that can also be typed directly. `just --list` shows them.
 
-# The DuckDB driver's build tag for Arrow; package analytics does not build without it.
-tags := "duckdb_arrow"
-
-# pip and CI build with -trimpath. Without it, Go would compile every package a second time.
-export GOFLAGS := trim(env_var_or_default("GOFLAGS", "") + " -trimpath")
-
 # List the recipes.
 default:
     @just --list
@@ -16,11 +10,11 @@ packages *platforms:
 
 # Run the whole loop on this machine, e.g. `just demo --quick`.
 demo *args:
-    go run -tags {{tags}} ./cmd/hone demo {{args}}
+    go run ./cmd/hone demo {{args}}
 
 # Run the quick tests, as in the README.
 test *args:
-    go test -vet=off -toolexec 'env GOGC=400' -tags {{tags}} {{args}} ./...
+    go test {{args}} ./...
 
 # Test the Go packages that uncommitted edits affect directly; `just affected --all` adds all that depend on them.
 affected *args:
@@ -28,7 +22,7 @@ affected *args:
 
 # Run the Go tests of all sizes: also the manual's pages, the demo, crashes, statistics and mutation tests.
 long *args:
-    CI=1 HONE_LONG=all HONE_EXHAUSTIVE=1 go test -count 1 -timeout 2h -tags {{tags}} {{args}} ./...
+    CI=1 HONE_LONG=all HONE_EXHAUSTIVE=1 go test -count 1 -timeout 2h {{args}} ./...
 
 # Run the pinned linter, which is installed on first use.
 lint *args:
@@ -56,24 +50,24 @@ clients *args:
 
 # Run all tests under the race detector.
 race *args:
-    HONE_LONG=all go test -count 1 -race -tags {{tags}} -timeout 2h {{args}} ./...
+    HONE_LONG=all go test -count 1 -race -timeout 2h {{args}} ./...
 
 # Crash test: SIGKILL the server, workers and training job at nine points per repetition, and verify each run from the disk alone.
 kill times="20":
-    HONE_KILLS={{times}} go test -tags {{tags}} -timeout 60m -run TestKilled -v ./tests/integration
+    HONE_KILLS={{times}} go test -timeout 60m -run TestKilled -v ./tests/integration
 
 # Import assets, generate a campaign from them on two workers, withdraw one, and compare the named samples with their bytes.
 assets count="10000":
-    HONE_ASSETS={{count}} go test -tags {{tags}} -timeout 30m -run TestAssetsC37 -v ./tests/integration
+    HONE_ASSETS={{count}} go test -timeout 30m -run TestAssetsC37 -v ./tests/integration
 
 # Chaos test: three servers, ten workers and clients as real processes, with an independent checker; network partitions, power loss and full disks need root.
 torture time="60m":
     .ci/tool versitygw --version
-    HONE_TORTURE={{time}} go test -tags {{tags}} -timeout 3h -run 'TestTorture$' -v ./tests/integration
+    HONE_TORTURE={{time}} go test -timeout 3h -run 'TestTorture$' -v ./tests/integration
 
 # Run the guides' setup on a secure cluster in network namespaces, which need root, with the leader killed; move a running cluster to TLS and to a new CA.
 secure:
-    HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestSetupOnASecureCluster|TestMigrationToTLS' -v ./tests/integration
+    HONE_SECURE=1 go test -timeout 30m -run 'TestSetupOnASecureCluster|TestMigrationToTLS' -v ./tests/integration
 
 # Test single sign-on against a real Keycloak, on loopback; needs Java and Maven.
 sso *args:
@@ -109,11 +103,11 @@ statistics:
 
 # Run the property tests of the view's tables on many more spaces than usual.
 tables checks="2000":
-    go test -tags {{tags}} -timeout 0 -run 'Property$' -v ./analytics -rapid.checks={{checks}}
+    go test -timeout 0 -run 'Property$' -v ./analytics -rapid.checks={{checks}}
 
 # Run random campaigns on many more random spaces than usual: each must finish, or fail with the cause.
 campaigns spaces="50":
-    HONE_SPACES={{spaces}} go test -tags {{tags}} -timeout 1h -run TestEveryCampaignFinishes -v ./tests/integration
+    HONE_SPACES={{spaces}} go test -timeout 1h -run TestEveryCampaignFinishes -v ./tests/integration
 
 # Corrupt every byte of a node's disk in turn; the regular tests corrupt only some.
 corruption:
@@ -121,7 +115,7 @@ corruption:
 
 # Mutation testing: inject each known bug in turn, and print which test catches it.
 plants:
-    HONE_PLANTS=simulation go test -tags {{tags}} -timeout 1h -run TestPlants -count 1 -v ./...
+    HONE_PLANTS=simulation go test -timeout 1h -run TestPlants -count 1 -v ./...
 
 # Run every fuzz target in turn, each for that long.
 fuzz time="60s":
@@ -133,25 +127,25 @@ stress *args:
 
 # Run the Go benchmarks, then the decision benchmark: an hour on two cores, resumable. E.g. `just bench --part recall --seeds 2`.
 bench *args:
-    go test -tags {{tags}} -run '^$' -bench . -benchmem ./...
-    go run -tags {{tags}} ./bench decision {{args}}
+    go test -run '^$' -bench . -benchmem ./...
+    go run ./bench decision {{args}}
 
 # Measure steering and labelling on real data; resumable. E.g. `just real --task digits --python venv/bin/python`.
 real *args:
-    go run -tags {{tags}} ./bench real {{args}}
+    go run ./bench real {{args}}
 
 # Measure dispatch on three nodes, compared with other job queues, and failover on three and five.
 dispatch *args:
     cd bench/peers && go build -o ../../.peers .
-    go run -tags {{tags}} ./bench dispatch --peers ./.peers {{args}}
+    go run ./bench dispatch --peers ./.peers {{args}}
 
 # Measure each operation on campaigns of 500,000 and 5 million samples; needs 25 GB of disk. E.g. `just scale --samples 50000`.
 scale *args:
-    go run -tags {{tags}} ./bench scale {{args}}
+    go run ./bench scale {{args}}
 
 # Measure the gates' speed and accuracy, e.g. `just gates --part bytes`: a few minutes per part.
 gates *args:
-    go run -tags {{tags}} ./bench gates {{args}}
+    go run ./bench gates {{args}}
 
 # Compare the headline benchmarks with the last release, or with a commit: ten minutes.
 compare *commit:
@@ -159,11 +153,11 @@ compare *commit:
 
 # Compare the loop with uniform sampling on ten fresh seeds, one JSON line each; resumable.
 accept *args:
-    go run -tags {{tags}} ./bench accept {{args}}
+    go run ./bench accept {{args}}
 
 # Format the code and modernise its idioms.
 fmt:
-    go fix -tags {{tags}} ./...
+    go fix ./...
     gofmt -w $(git ls-files '*.go')
 
 # Record this commit's public interfaces as the compatibility baseline, and run every check; commit only if they pass.

@@ -96,7 +96,7 @@ def go_suites(directory: str, pattern: str, arguments: argparse.Namespace, binar
     """Compiles a package's tests. The list is empty if the package has none on this system."""
     binary = binaries / (directory.replace("/", "_") + ".test")
     build_flags = ["-race"] if arguments.race else []
-    output_of("go", "test", "-c", "-vet=off", "-tags=duckdb_arrow", *build_flags, f"-o={binary}", f"./{directory}")
+    output_of("go", "test", "-c", "-vet=off", *build_flags, f"-o={binary}", f"./{directory}")
 
     command = [str(binary), "-test.timeout=30m", f"-test.run={pattern}", f"-test.short={arguments.race}"]
     return [Suite(directory, directory, command)] if binary.exists() else []
@@ -120,7 +120,7 @@ def select_suites(arguments: argparse.Namespace, binaries: Path) -> list[Suite]:
     suites: list[Suite] = []
     if arguments.packages:
         template = "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}"
-        for path in output_of("go", "list", "-tags=duckdb_arrow", "-f", template, *arguments.packages).split("\n"):
+        for path in output_of("go", "list", "-f", template, *arguments.packages).split("\n"):
             if path:
                 suites += go_suites(os.path.relpath(path, ROOT), arguments.run, arguments, binaries)
         return suites

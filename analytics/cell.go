@@ -1,5 +1,3 @@
-//go:build duckdb_arrow && cgo
-
 package analytics
 
 import (
@@ -24,7 +22,7 @@ func (r *rows) accessors(b arrow.RecordBatch) []func(row int) any {
 	columns := make([]func(int) any, b.NumCols())
 	for i, column := range b.Columns() {
 		valueAt := columnAccessor(column)
-		if r.isJSON[i] {
+		if r.IsJSON[i] {
 			getText := valueAt
 			valueAt = func(row int) any { return decodeJSON(getText(row)) }
 		}
@@ -40,7 +38,7 @@ func (r *rows) jsonEncoders(b arrow.RecordBatch) []func(to []byte, row int) ([]b
 	getters := r.accessors(b)
 	for i, column := range b.Columns() {
 		fast := fastEncoder(column)
-		if r.isJSON[i] {
+		if r.IsJSON[i] {
 			fast = nil
 		}
 

@@ -1,5 +1,3 @@
-//go:build duckdb_arrow && cgo
-
 package analytics
 
 import (
@@ -14,6 +12,7 @@ import (
 	bindings "github.com/duckdb/duckdb-go-bindings"
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
+	"hone/internal/duck"
 	"hone/internal/invalid"
 )
 
@@ -270,20 +269,7 @@ func (q *prepared) schema(types []bindings.LogicalType, names []string) (*arrow.
 		}
 	}()
 
-	if len(types) == 0 {
-		return arrow.NewSchema(nil, nil), nil
-	}
-
-	var options bindings.ArrowOptions
-	bindings.ConnectionGetArrowOptions(q.conn, &options)
-	defer bindings.DestroyArrowOptions(&options)
-
-	schema, errorData := bindings.NewArrowSchema(options, types, names)
-	defer bindings.DestroyErrorData(&errorData)
-	if bindings.ErrorDataHasError(errorData) {
-		return nil, duckError(bindings.ErrorDataMessage(errorData))
-	}
-	return schema, nil
+	return duck.ArrowSchema(q.conn, types, names)
 }
 
 // run starts executing the statement in streaming mode.
@@ -295,20 +281,10 @@ func (q *prepared) run() (*rows, error) {
 		return nil, err
 	}
 
-	r.options = bindings.ResultGetArrowOptions(&r.result)
-	n := bindings.ColumnCount(&r.result)
-	types := make([]bindings.LogicalType, n)
-	names := make([]string, n)
-	for i := range n {
-		types[i] = bindings.ColumnLogicalType(&r.result, i)
-		names[i] = bindings.ColumnName(&r.result, i)
-		r.isJSON = append(r.isJSON, bindings.LogicalTypeGetAlias(types[i]) == "JSON")
-	}
-
 	var err error
-	r.schema, err = q.schema(types, names)
+	r.Batches, err = duck.NewBatches(q.conn, &r.result)
 	if err != nil {
-		r.close()
+		bindings.DestroyResult(&r.result)
 		return nil, err
 	}
 	return r, nil
@@ -316,39 +292,13 @@ func (q *prepared) run() (*rows, error) {
 
 // rows is a streaming result.
 type rows struct {
-	result  bindings.Result
-	options bindings.ArrowOptions
-	schema  *arrow.Schema
-	isJSON  []bool // by column: whether its type is JSON
+	*duck.Batches
+	result bindings.Result
 }
 
 func (r *rows) close() {
-	bindings.DestroyArrowOptions(&r.options)
+	r.Close()
 	bindings.DestroyResult(&r.result)
-}
-
-// next returns a batch of up to 2,048 rows, or nil at the end. The caller releases the batch.
-func (r *rows) next() (arrow.RecordBatch, error) {
-	chunk := bindings.FetchChunk(r.result)
-	if chunk.Ptr == nil {
-		if problem := bindings.ResultError(&r.result); problem != "" {
-			return nil, duckError(problem)
-		}
-		return nil, nil
-	}
-	defer bindings.DestroyDataChunk(&chunk)
-
-	if bindings.DataChunkGetSize(chunk) == 0 {
-		return nil, nil
-	}
-
-	batch, errorData := bindings.DataChunkToArrowArray(r.options, r.schema, chunk)
-	defer bindings.DestroyErrorData(&errorData)
-
-	if bindings.ErrorDataHasError(errorData) {
-		return nil, duckError(bindings.ErrorDataMessage(errorData))
-	}
-	return batch, nil
 }
 
 var errMultipleStatements = invalid.Errorf("query", "there are several statements").

@@ -3,7 +3,7 @@
 // replicated catalogue and the lake (the object store). It holds only derived data:
 // if its directory is deleted, the view is rebuilt.
 //
-// It needs cgo and the build tag duckdb_arrow: see package duck.
+// It needs cgo: see package duck.
 //
 // # Terms
 //

@@ -1,4 +1,4 @@
-//go:build duckdb_arrow && cgo && linux
+//go:build linux
 
 package analytics
 

@@ -1,5 +1,3 @@
-//go:build duckdb_arrow && cgo
-
 package analytics
 
 import (
@@ -46,7 +44,7 @@ func TestSQLPage(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(page); err != nil || !bytes.Equal(got, want.Bytes()) {
-		t.Errorf("docs/sql.md is outdated (%v). Write it anew, and look at what changed:\n\tgo test -tags duckdb_arrow ./analytics -run TestSQLPage -update", err)
+		t.Errorf("docs/sql.md is outdated (%v). Write it anew, and look at what changed:\n\tgo test ./analytics -run TestSQLPage -update", err)
 	}
 }
 

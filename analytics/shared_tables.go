@@ -1,5 +1,3 @@
-//go:build duckdb_arrow && cgo
-
 package analytics
 
 // viewTable is the internal table that records the file's position in the catalogue.

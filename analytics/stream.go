@@ -1,5 +1,3 @@
-//go:build duckdb_arrow && cgo
-
 package analytics
 
 import (
@@ -260,7 +258,7 @@ func (q *request) sendRows(ctx context.Context, c *cursor, conn *sql.Conn, sendH
 	}
 	defer result.close()
 
-	batch, err := result.next() // most errors occur before the first batch
+	batch, err := result.Next() // most errors occur before the first batch
 	if err == nil {
 		err = sendHeader()
 	}
@@ -273,7 +271,7 @@ func (q *request) sendRows(ctx context.Context, c *cursor, conn *sql.Conn, sendH
 		err = write(batch)
 		batch.Release()
 		if err == nil {
-			batch, err = result.next()
+			batch, err = result.Next()
 		}
 	}
 	if err != nil {
@@ -356,7 +354,7 @@ func (s *statement) prepareWithCasts(c *cursor, casts map[bindings.Type]string) 
 // that ends the output.
 var rowWriters = map[string]func(*rows, io.Writer) (write func(arrow.RecordBatch) error, end func() error){
 	api.Arrow: func(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
-		out := ipc.NewWriter(w, ipc.WithSchema(r.schema))
+		out := ipc.NewWriter(w, ipc.WithSchema(r.Schema))
 		return out.Write, out.Close
 	},
 	api.CSV:     writeCSV,
@@ -370,13 +368,13 @@ func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() e
 		parquet.WithCompression(compress.Codecs.Zstd),
 		parquet.WithMaxRowGroupLength(1 << 17),
 	}
-	for _, f := range r.schema.Fields() {
+	for _, f := range r.Schema.Fields() {
 		if arrow.IsFloating(f.Type.ID()) { // measurements rarely repeat, so a dictionary would only cost time and memory
 			properties = append(properties, parquet.WithDictionaryFor(f.Name, false))
 		}
 	}
 
-	out, err := pqarrow.NewFileWriter(r.schema, w, parquet.NewWriterProperties(properties...),
+	out, err := pqarrow.NewFileWriter(r.Schema, w, parquet.NewWriterProperties(properties...),
 		pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema()))
 	if err != nil {
 		return func(arrow.RecordBatch) error { return err }, func() error { return err }
@@ -398,9 +396,9 @@ func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() e
 // spreadsheet would run as a formula is prefixed with an apostrophe.
 func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
 	csvWriter := csv.NewWriter(w)
-	fields := make([]string, r.schema.NumFields())
+	fields := make([]string, r.Schema.NumFields())
 	encoded := []byte{}
-	for i, f := range r.schema.Fields() {
+	for i, f := range r.Schema.Fields() {
 		fields[i] = spreadsheet.Escape(f.Name)
 	}
 
@@ -451,7 +449,7 @@ func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error
 func writeNDJSON(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
 	// keys has the text before each value: {"a": for the first column, and ,"b": for the others.
 	var keys [][]byte
-	for i, f := range r.schema.Fields() { // DuckDB makes the names unique
+	for i, f := range r.Schema.Fields() { // DuckDB makes the names unique
 		key, _ := json.Marshal(f.Name)
 		separator := byte(',')
 		if i == 0 {

@@ -83,7 +83,7 @@ def binary(tmp_path_factory: pytest.TempPathFactory) -> str:
     if shutil.which("go") is None:
         pytest.skip("neither HONE_BINARY nor go is there")
     built = str(tmp_path_factory.mktemp("binary") / "hone")
-    subprocess.run(["go", "build", "-tags", "duckdb_arrow", "-o", built, "./cmd/hone"], cwd=ROOT, check=True)
+    subprocess.run(["go", "build", "-o", built, "./cmd/hone"], cwd=ROOT, check=True)
     return built
 
 

@@ -3,6 +3,7 @@ package analytics
 import (
 	"bytes"
 	"context"
+	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ import (
 	"hone/api"
 	"hone/bench/measure"
 	"hone/bench/testbed"
+	"hone/internal/duck"
 	"hone/internal/humanize"
 )
 
@@ -511,10 +513,7 @@ func readAll(from io.Reader, began time.Time) (float64, error) {
 		return 0, err
 	}
 	defer r.Release()
-	return perSecond(r, began)
-}
 
-func perSecond(r array.RecordReader, began time.Time) (float64, error) {
 	rows := int64(0)
 	for r.Next() {
 		rows += r.RecordBatch().NumRows()
@@ -524,73 +523,70 @@ func perSecond(r array.RecordReader, began time.Time) (float64, error) {
 
 // plainDuckDB is DuckDB in this process, with a table of the same rows.
 type plainDuckDB struct {
-	connector *duckdb.Connector
-	conn      driver.Conn
-	nextRow   int
+	db      *sql.DB
+	conn    *sql.Conn
+	nextRow int
 }
 
 func openPlain(ctx context.Context, path string) (*plainDuckDB, error) {
-	connector, err := duckdb.NewConnector(path, nil)
+	db, err := sql.Open("duckdb", path)
 	if err != nil {
 		return nil, err
 	}
 
-	conn, err := connector.Connect(ctx)
+	conn, err := db.Conn(ctx)
 	if err != nil {
-		return nil, errors.Join(err, connector.Close())
+		return nil, errors.Join(err, db.Close())
 	}
 
 	columns := "example VARCHAR, correct BOOLEAN, loss DOUBLE"
 	for f := range testbed.Factors {
 		columns += fmt.Sprintf(", f%d ENUM ('%s')", f, strings.Join(testbed.Levels, "', '"))
 	}
-	_, err = conn.(driver.ExecerContext).ExecContext(ctx, "CREATE TABLE outcomes ("+columns+")", nil)
-	return &plainDuckDB{connector: connector, conn: conn}, err
+	_, err = conn.ExecContext(ctx, "CREATE TABLE outcomes ("+columns+")")
+	return &plainDuckDB{db: db, conn: conn}, err
 }
 
-func (p *plainDuckDB) close() error { return errors.Join(p.conn.Close(), p.connector.Close()) }
+func (p *plainDuckDB) close() error { return errors.Join(p.conn.Close(), p.db.Close()) }
 
 // ingest appends batches of rows, each in its own transaction, for the duration. It returns the rows per second.
 func (p *plainDuckDB) ingest(rows int, duration time.Duration) (float64, error) {
 	began := time.Now()
 	first := p.nextRow
 	for time.Since(began) < duration {
-		a, err := duckdb.NewAppenderFromConn(p.conn, "", "outcomes")
-		if err != nil {
-			return 0, err
-		}
-
-		values := make([]driver.Value, 3+testbed.Factors)
-		for range rows {
-			values[0], values[1], values[2] = testbed.OutcomeRow(p.nextRow)
-			for f := range testbed.Factors {
-				values[3+f] = testbed.Level(p.nextRow, f)
-			}
-			if err := a.AppendRow(values...); err != nil {
-				return 0, errors.Join(err, a.Close())
-			}
-			p.nextRow++
-		}
-
-		if err := a.Close(); err != nil {
+		if err := p.conn.Raw(func(conn any) error { return p.appendRows(conn.(driver.Conn), rows) }); err != nil {
 			return 0, err
 		}
 	}
-
 	return float64(p.nextRow-first) / time.Since(began).Seconds(), nil
 }
 
-func (p *plainDuckDB) stream(ctx context.Context) (float64, error) {
-	handle, err := duckdb.NewArrowFromConn(p.conn)
+func (p *plainDuckDB) appendRows(conn driver.Conn, rows int) error {
+	a, err := duckdb.NewAppenderFromConn(conn, "", "outcomes")
 	if err != nil {
-		return 0, err
+		return err
 	}
 
-	began := time.Now()
-	r, err := handle.QueryContext(ctx, "FROM outcomes")
-	if err != nil {
-		return 0, err
+	values := make([]driver.Value, 3+testbed.Factors)
+	for range rows {
+		values[0], values[1], values[2] = testbed.OutcomeRow(p.nextRow)
+		for f := range testbed.Factors {
+			values[3+f] = testbed.Level(p.nextRow, f)
+		}
+		if err := a.AppendRow(values...); err != nil {
+			return errors.Join(err, a.Close())
+		}
+		p.nextRow++
 	}
-	defer r.Release()
-	return perSecond(r, began)
+	return a.Close()
+}
+
+func (p *plainDuckDB) stream(ctx context.Context) (float64, error) {
+	began := time.Now()
+	rows := int64(0)
+	err := duck.ReadArrow(ctx, p.conn, "FROM outcomes", nil, func(batch arrow.RecordBatch) error {
+		rows += batch.NumRows()
+		return nil
+	})
+	return float64(rows) / time.Since(began).Seconds(), err
 }

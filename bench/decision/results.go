@@ -18,7 +18,7 @@ import (
 const resultsTitle = "# Decision benchmarks\n"
 
 // commandPrefix begins the generated part of a section.
-const commandPrefix = "`go run -tags duckdb_arrow ./bench "
+const commandPrefix = "`go run ./bench "
 
 // writeResults replaces the generated results of the parts that ran in a Markdown file. It keeps the introduction, the
 // other sections, and each section's prose above its command line. The plot for samples and the long table for recall

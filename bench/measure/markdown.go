@@ -116,7 +116,7 @@ func WriteMarkdown(b *strings.Builder, header []string, rows [][]string) {
 
 // WriteInto replaces the results between a command's marker comments in a Markdown page.
 func WriteInto(to, command string, measures []Measure) error {
-	text := fmt.Sprintf("\n`go run -tags duckdb_arrow ./bench %s`  \n%s\n\n%s\n",
+	text := fmt.Sprintf("\n`go run ./bench %s`  \n%s\n\n%s\n",
 		CommandLine(os.Args[1:]), MachineAndDate(), strings.TrimRight(Markdown(measures), "\n")+"\n")
 	return ReplaceResults(to, command, text)
 }

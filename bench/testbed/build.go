@@ -16,7 +16,7 @@ func Build(ctx context.Context, binary, dir string) (string, error) {
 
 	fmt.Fprintln(os.Stderr, "building hone")
 	binary = filepath.Join(dir, "hone")
-	build := exec.CommandContext(ctx, "go", "build", "-tags", "duckdb_arrow", "-o", binary, "hone/cmd/hone")
+	build := exec.CommandContext(ctx, "go", "build", "-o", binary, "hone/cmd/hone")
 	out, err := build.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("build hone: %w; run the benchmark in the repository, or pass --hone\n%s", err, out)

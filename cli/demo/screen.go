@@ -231,7 +231,7 @@ func (s *screen) nextSteps(d *demo, report string) {
 // selfCommand returns the command that runs this program in another terminal.
 func selfCommand(executable string) string {
 	if strings.Contains(executable, "go-build") { // `go run` leaves no binary behind
-		return "go run -tags duckdb_arrow ./cmd/hone"
+		return "go run ./cmd/hone"
 	}
 	if found, _ := exec.LookPath("hone"); found == executable {
 		return "hone"

@@ -20,7 +20,7 @@
 // [ReadOptions] that resolves it. Input files are never modified. Large tables spill to a temporary directory, which
 // Close removes.
 //
-// The package needs cgo and the build tag duckdb_arrow: see package duck.
+// The package needs cgo: see package duck.
 package tablefile
 
 import _ "hone/internal/duck" // explains the build failure if the tag or cgo is missing

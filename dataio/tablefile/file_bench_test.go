@@ -1,5 +1,3 @@
-//go:build duckdb_arrow && cgo
-
 package tablefile
 
 import (
@@ -14,7 +12,7 @@ import (
 // times as long, and decides about its columns. Beside it DuckDB reads the same file by
 // its own rules: what a row costs more is the price of ours.
 //
-//	go test -tags duckdb_arrow -run '^$' -bench ReadTable -benchtime 3x ./analytics
+//	go test -run '^$' -bench ReadTable -benchtime 3x ./analytics
 func BenchmarkReadTable(b *testing.B) {
 	for _, rows := range []int{100_000, 1_000_000} {
 		var text strings.Builder

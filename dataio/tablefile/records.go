@@ -1,5 +1,3 @@
-//go:build duckdb_arrow && cgo
-
 package tablefile
 
 import (
@@ -17,7 +15,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
-	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"hone/dataio/tabletext"
 	"hone/internal/duck"
@@ -227,13 +224,9 @@ func (b *batches) createTable(ctx context.Context, conn *sql.Conn, table string)
 	if _, err := conn.ExecContext(ctx, "USE _views"); err != nil {
 		return err
 	}
-	var drop func()
-	err := duck.WithArrow(conn, func(handle *duckdb.Arrow) (err error) {
-		drop, err = handle.RegisterView(b, "_arrow")
-		return err
-	})
+	release, err := duck.CreateView(conn, "_arrow", b)
 	if err == nil {
-		defer drop()
+		defer release()
 	}
 	_, resetErr := conn.ExecContext(context.WithoutCancel(ctx), "RESET search_path")
 	if err := errors.Join(err, resetErr); err != nil {

@@ -309,7 +309,7 @@ func TestReadmeCommandsAreRun(t *testing.T) {
 		t.Errorf("README.md must open with two commands, of which the first runs the demo: %q", first)
 	}
 
-	const tests = "go test -trimpath -vet=off -toolexec 'env GOGC=400' -tags duckdb_arrow ./..."
+	const tests = "go test ./..."
 	for command, run := range map[string]struct{ by, as string }{
 		"pip install . ": {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
 		"hone demo":      {".ci/install", `(?m)^\tdemo$`},

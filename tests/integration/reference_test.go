@@ -25,7 +25,7 @@ func TestCLIPage(t *testing.T) {
 	}
 
 	if got, err := os.ReadFile(page); err != nil || string(got) != want {
-		t.Errorf("docs/cli.md is outdated (%v). Regenerate it and review the diff:\n\tgo test -tags duckdb_arrow ./tests/integration -run TestCLIPage -update", err)
+		t.Errorf("docs/cli.md is outdated (%v). Regenerate it and review the diff:\n\tgo test ./tests/integration -run TestCLIPage -update", err)
 	}
 	readPage(t, "docs/cli.md") // applies the rules for all pages
 }
@@ -92,7 +92,7 @@ func TestHelpIsGrouped(t *testing.T) {
 func cliPage() string {
 	app := honecli.NewApp(nil, io.Discard, io.Discard)
 	var b strings.Builder
-	b.WriteString("<!-- Generated from the commands' help: go test -tags duckdb_arrow ./tests/integration -run TestCLIPage -update -->\n\n" +
+	b.WriteString("<!-- Generated from the commands' help: go test ./tests/integration -run TestCLIPage -update -->\n\n" +
 		"# CLI reference\n\n" +
 		"This page lists every command and flag of `hone`. `hone help COMMAND` prints the same text.\n" +
 		"See [commands.md](commands.md) for output formats, exit codes and other conventions.\n\n" +
