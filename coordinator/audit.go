@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hone/coordinator/state"
+	"hone/dataset/media/quality/membership"
 	"hone/loop"
-	"hone/media/quality/membership"
 )
 
 // A membership-inference audit attacks a dataset version before it is published: it tries to tell from the samples

@@ -17,11 +17,11 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/dataset/media/description"
 	"hone/internal/evalset"
 	"hone/loop"
 	"hone/loop/correction"
 	"hone/loop/space"
-	"hone/media/description"
 )
 
 // Gates judges deliveries. Package gate's Stage implements it.

@@ -9,8 +9,8 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/dataset/media/quality/fingerprint"
 	"hone/loop"
-	"hone/media/quality/fingerprint"
 )
 
 // Runs is an optional extension of [PartWriter], which stores the index of duplicates (C28). Package lake implements it.

@@ -12,8 +12,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/dataset/media/quality/fingerprint"
 	"hone/loop"
-	"hone/media/quality/fingerprint"
 	"hone/tests/coordinatortest"
 	"hone/tests/long"
 )

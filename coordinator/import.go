@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/spec/period"
 	"hone/coordinator/operations"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
@@ -22,7 +23,6 @@ import (
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/sample"
-	"hone/spec/period"
 )
 
 // Bounds of an import.

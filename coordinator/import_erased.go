@@ -8,7 +8,7 @@ import (
 	"io/fs"
 
 	"hone/api"
-	"hone/dataio/erased"
+	"hone/dataset/files/erased"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/sample"

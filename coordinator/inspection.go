@@ -9,13 +9,13 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/description"
+	"hone/dataset/media/quality/neighbours"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/sample"
-	"hone/media/annotation"
-	"hone/media/description"
-	"hone/media/quality/neighbours"
 )
 
 // A tilt shifts a campaign's mixture towards the scenarios whose samples score well. With tilt_by: likeness, the score

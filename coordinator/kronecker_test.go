@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"testing"
 
+	"hone/api/spec"
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
-	"hone/spec"
 	"hone/tests/coordinatortest"
 )
 

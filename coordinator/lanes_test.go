@@ -16,7 +16,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/gate"
+	"hone/coordinator/gate"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/tests/coordinatortest"

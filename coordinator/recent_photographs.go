@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"hone/coordinator/leader"
+	"hone/dataset/media/description"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/space"
-	"hone/media/description"
 )
 
 // followPhotographs compares the recent samples with the recent photographs, and records in the budget which versions

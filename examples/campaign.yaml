@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../spec/schemas/campaign.json
+# yaml-language-server: $schema=../api/spec/schemas/campaign.json
 #
 # A campaign requests samples: it names a space, a policy, and the model to learn from. Submit the
 # space and the policy first:

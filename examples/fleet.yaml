@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../spec/schemas/fleet.json
+# yaml-language-server: $schema=../api/spec/schemas/fleet.json
 #
 # Capacity planning: how long do these campaigns take, on this fleet and with other GPUs?
 #

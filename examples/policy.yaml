@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../spec/schemas/policy.json
+# yaml-language-server: $schema=../api/spec/schemas/policy.json
 #
 # A policy turns a model's failures into the mixture that the next samples are drawn from. Only the
 # name is required; the values here are the defaults. Every share is a fraction of the training

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"hone/dataset/media/camera"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/media/camera"
 )
 
 // makeWork has a generator make some work. If the space has camera factors, the generator gets the work without them,

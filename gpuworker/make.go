@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"hone/gpuworker/program/decline"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/program/decline"
 )
 
 // This file takes a leased unit through its generator: runSlot → serve → makeUnit → generate → callGenerator. The

@@ -9,7 +9,7 @@ import (
 
 	"encoding/json/jsontext"
 
-	"hone/dataio/outcomes"
+	"hone/dataset/files/outcomes"
 	"hone/internal/humanize"
 	"hone/loop"
 	loopspace "hone/loop/space"

@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/internal/humanize"
-	"hone/spec"
 )
 
 // validationErrors collects a post's validation errors: it lists the first few and counts the rest.

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/dataset/media/mediafile"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/rescue"
-	"hone/media/mediafile"
 	"hone/runner/console"
 	"hone/runner/generation/campaigns"
 	"hone/runner/project"

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"testing"
 
-	"hone/dataio/export"
+	"hone/dataset/files/export"
+	"hone/dataset/media/annotation"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
 	"hone/runner/training/checks"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/project"

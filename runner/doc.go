@@ -1,5 +1,5 @@
 // Package runner has the operations on a project folder that need no package of their own. It is not a public API, and
-// the flags and the output are in cli/runcmd. docs/architecture.md draws the packages, and lists the project's files.
+// the flags and the output are in cmd/cli/runcmd. docs/architecture.md draws the packages, and lists the project's files.
 //
 // [Check] tries a project on a few samples. [Host] and [Produce] lend a project's server and worker to hone make, and
 // [Read] lends its data to commands that only read.

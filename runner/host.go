@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
-	"hone/dataio/export"
-	"hone/dataio/realdata"
+	"hone/dataset/files/export"
+	"hone/dataset/files/realdata"
 	"hone/loop"
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/request"

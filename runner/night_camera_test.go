@@ -18,7 +18,7 @@ import (
 	"golang.org/x/image/bmp"
 
 	"hone/api"
-	"hone/dataio/importing"
+	"hone/dataset/files/importing"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/runner/night/files"
 	"hone/runner/night/plan"
-	"hone/verdicts/promotion"
 )
 
 func writeFiles(t *testing.T, dir string, files map[string]string) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/runner/generation/codesend"

@@ -8,11 +8,11 @@ import (
 	"os"
 	"testing"
 
-	"hone/dataio/groundtruth"
-	"hone/dataio/labelled"
-	"hone/dataio/realdata"
+	"hone/dataset/files/groundtruth"
+	"hone/dataset/files/labelled"
+	"hone/dataset/files/realdata"
+	"hone/dataset/media/annotation"
 	"hone/loop"
-	"hone/media/annotation"
 	"hone/runner/project/foldertest"
 	"hone/runner/userdata/realimages"
 )

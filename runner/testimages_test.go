@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"hone/dataio/importing"
-	"hone/dataio/realdata"
+	"hone/dataset/files/importing"
+	"hone/dataset/files/realdata"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/project/foldertest"

@@ -3,7 +3,7 @@ package server
 import (
 	"path/filepath"
 
-	"hone/media/description"
+	"hone/dataset/media/description"
 	"hone/server/alerts"
 	"hone/server/alerts/images"
 	"hone/server/httpapi/route"

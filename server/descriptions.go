@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	"hone/coordinator/replica"
+	"hone/dataset/media/description"
 	"hone/internal/wait"
-	"hone/media/description"
 	"hone/server/buildinfo"
 )
 

@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/dataset/lake"
 	"hone/internal/datadir"
 	"hone/internal/filelock"
 	"hone/internal/gitignore"
 	"hone/internal/invalid"
 	"hone/internal/private"
-	"hone/lake"
 	"hone/loop"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/dataset/lake"
 	"hone/internal/fulldisk"
-	"hone/lake"
 )
 
 // diskUsageCache measures disk usage on demand. Counting lists every file of the lake, so the result is cached for a

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/gate"
-	"hone/gate/gatepool"
+	"hone/coordinator/gate"
+	"hone/coordinator/gate/gatepool"
+	"hone/gpuworker/program"
 	"hone/internal/cleanup"
 	"hone/loop"
-	"hone/program"
 	"hone/server/buildinfo"
 )
 

@@ -10,11 +10,11 @@ import (
 	"math"
 	"slices"
 
-	"hone/gate"
+	"hone/api/spec/usage"
+	"hone/coordinator/gate"
+	"hone/gpuworker/program"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/program"
-	"hone/spec/usage"
 )
 
 // A gate accepts or rejects samples. A gate program is a user's gate, which runs as a subprocess (--gate-cmd). The

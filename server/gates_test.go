@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"hone/gate"
+	"hone/coordinator/gate"
+	"hone/gpuworker/program"
 	"hone/loop"
-	"hone/program"
 )
 
 // sizeGate is a program that scores the size of a sample's one file, and the number of references that it was given.

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hone/api/spec/usage"
 	"hone/loop"
-	"hone/spec/usage"
 )
 
 // ShutdownGrace is how long requests may keep running after shutdown begins.

@@ -10,8 +10,8 @@ import (
 	"hone/analytics"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/dataset/lake"
 	"hone/internal/wait"
-	"hone/lake"
 	"hone/loop"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"hone/analytics"
 	"hone/coordinator"
+	"hone/dataset/media/mediareader"
 	"hone/ingest"
-	"hone/media/mediareader"
 	"hone/server/httpapi"
 )
 

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/coordinator/gate"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/gate"
+	"hone/dataset/lake"
 	"hone/internal/wait"
-	"hone/lake"
 	"hone/server/httpapi/deletions"
 )
 

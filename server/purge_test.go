@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/gate"
-	"hone/lake"
+	"hone/coordinator/gate"
+	"hone/dataset/lake"
+	"hone/dataset/media/description"
 	"hone/loop"
-	"hone/media/description"
 )
 
 // copyingGate keeps copies of datasets, and fails to delete them the first time.

@@ -13,13 +13,13 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/gpuworker/program"
+	"hone/gpuworker/program/child"
 	"hone/internal/cleanup"
 	"hone/internal/invalid"
 	"hone/internal/private"
-	"hone/program"
-	"hone/program/child"
-	"hone/report"
 	"hone/server/httpapi"
+	"hone/server/report"
 )
 
 // Options configure a server process.

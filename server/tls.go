@@ -14,13 +14,13 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/spec/usage"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/ca"
 	"hone/server/httpapi/route"
 	"hone/server/sso"
-	"hone/spec/usage"
 )
 
 // TLSOptions configure a secure server. A server is also secure if its data directory has a CA, or if it listens

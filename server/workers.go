@@ -9,7 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"hone/api"
-	"hone/gate/gatepool"
+	"hone/coordinator/gate/gatepool"
 	"hone/server/httpapi/route"
 )
 

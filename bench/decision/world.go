@@ -3,13 +3,13 @@ package decision
 import (
 	"fmt"
 
+	"hone/api/spec"
 	"hone/bench/measure"
 	"hone/examples/shapes"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/spec"
 )
 
 // world is a synthetic learning task: a space, a renderer, and planted failure slices.

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"strconv"
 
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/detection"
 	"hone/internal/lists"
-	"hone/media/annotation"
-	"hone/media/detection"
 )
 
 var draftHeader = []string{"task", "answers", "right", "change the class", "adjust", "draw", "delete"}

@@ -3,8 +3,8 @@ package detectors
 import (
 	"fmt"
 
+	"hone/dataset/media/detection"
 	"hone/internal/lists"
-	"hone/media/detection"
 )
 
 var figureHeader = []string{"task", "mAP50", "the interval's coverage, %", "its width, points", "the figure's bias"}

@@ -6,8 +6,8 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
+	"hone/dataset/media/detection"
 	"hone/internal/lists"
-	"hone/media/detection"
 )
 
 var gateHeader = []string{

@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/detection"
 	"hone/internal/lists"
-	"hone/media/annotation"
-	"hone/media/detection"
 )
 
 // training is the file of one seed.

@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"hone/gate"
+	"hone/coordinator/gate"
+	"hone/dataset/media/quality/neighbours"
 	"hone/loop"
-	"hone/media/quality/neighbours"
 )
 
 // runAlignment measures the alignment gate, which rejects images that are unlike a reference dataset, and compares it

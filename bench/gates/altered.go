@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hone/gate"
+	"hone/coordinator/gate"
 	"hone/loop"
 )
 

@@ -109,7 +109,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as directory:
         binary = Path(directory, "camera.test")
         checkout = Path(__file__).resolve().parents[2]
-        subprocess.run(["go", "test", "-c", "-o", binary, "./media/camera"], cwd=checkout, check=True)
+        subprocess.run(["go", "test", "-c", "-o", binary, "./dataset/media/camera"], cwd=checkout, check=True)
 
         print("| size | files | camera | Albumentations | ratio |\n| --- | --- | --- | --- | --- |")
         for size, (suffix, has_mask) in itertools.product(SIZES, [("png", False), ("png", True), ("jpg", False)]):

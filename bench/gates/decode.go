@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"hone/gate"
+	"hone/coordinator/gate"
+	"hone/dataset/media/imagefile"
 	"hone/loop"
-	"hone/media/imagefile"
 )
 
 //go:embed decode.py

@@ -13,9 +13,9 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"hone/gate"
+	"hone/coordinator/gate"
+	"hone/dataset/media/quality/fingerprint"
 	"hone/loop"
-	"hone/media/quality/fingerprint"
 )
 
 //go:embed duplicates.py

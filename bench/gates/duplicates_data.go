@@ -13,9 +13,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/api/spec"
 	"hone/examples/shapes"
 	"hone/loop"
-	"hone/spec"
 )
 
 // realSet is a set of samples without planted duplicates.

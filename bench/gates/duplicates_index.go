@@ -14,10 +14,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"hone/dataset/media/quality/fingerprint"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/quality/fingerprint"
 )
 
 var indexPart = part{

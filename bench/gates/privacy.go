@@ -8,10 +8,10 @@ import (
 	"math"
 	"slices"
 
-	"hone/gate"
+	"hone/coordinator/gate"
+	"hone/dataset/media/quality/membership"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/quality/membership"
 )
 
 // runPrivacy measures the gate privacy, which rejects copies of protected records, beside other tools. On the last set

@@ -13,7 +13,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/bench/measure"
-	"hone/gate"
+	"hone/coordinator/gate"
 	"hone/loop"
 	"hone/loop/space"
 )

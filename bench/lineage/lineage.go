@@ -21,7 +21,7 @@ import (
 	"hone/bench/testbed"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/lake"
+	"hone/dataset/lake"
 	"hone/loop"
 	"hone/loop/sample"
 	loopspace "hone/loop/space"

@@ -5,7 +5,7 @@ package main
 import (
 	"os"
 
-	"hone/cli"
+	"hone/cmd/cli"
 )
 
 func main() { os.Exit(cli.Main()) }

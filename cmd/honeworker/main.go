@@ -17,8 +17,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	"hone/cli/worker"
-	"hone/spec/usage"
+	"hone/api/spec/usage"
+	"hone/cmd/cli/worker"
 )
 
 func main() {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/spec"
+	"hone/api/spec"
 )
 
 const rentable = `

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"hone/api/spec"
 	"hone/coordinator/schedule"
-	"hone/spec"
 )
 
 // meanReplacementTime is the mean time until a preempted GPU is replaced.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/spec"
+	"hone/api/spec"
 )
 
 const described = `

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"hone/coordinator/state"
+	"hone/dataset/media/quality/fingerprint"
 	"hone/loop"
-	"hone/media/quality/fingerprint"
 )
 
 // RunStore keeps the index of one campaign's kept samples (C28).

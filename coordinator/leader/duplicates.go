@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"hone/coordinator/state"
+	"hone/dataset/media/quality/fingerprint"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/quality/fingerprint"
 )
 
 // DedupPass describes one pass over a campaign's unchecked samples (C28). The duplicates gate only computes a sample's

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"hone/coordinator/state"
+	"hone/dataset/media/quality/fingerprint"
 	"hone/loop"
-	"hone/media/quality/fingerprint"
 )
 
 // passes checks samples, each of which is committed at the sequence of its index.

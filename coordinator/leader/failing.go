@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"hone/coordinator/state"
+	"hone/dataset/media/imagefile"
+	"hone/dataset/media/mediafile"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/imagefile"
-	"hone/media/mediafile"
 )
 
 // This file pauses campaigns that cannot succeed until a user acts: either a cause is known that no retry fixes

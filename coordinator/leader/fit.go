@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"hone/coordinator/state"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/mediafile"
 	"hone/internal/invalid"
 	"hone/loop"
-	"hone/media/annotation"
-	"hone/media/mediafile"
 )
 
 // This file checks whether the connected workers fit a campaign, going by what they declared when they joined. A

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"hone/api/spec"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/space"
-	"hone/spec"
 	"hone/tests/long"
 )
 

@@ -4,11 +4,11 @@ import (
 	"maps"
 	"testing"
 
+	"hone/api/spec"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/spec"
 )
 
 func TestARepetitionKeepsABoostThatHasEnded(t *testing.T) {

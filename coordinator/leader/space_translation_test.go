@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"hone/api/spec"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/evidence"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/spec"
 	"hone/tests/long"
 )
 

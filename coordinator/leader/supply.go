@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"hone/api/spec"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/spec"
 )
 
 // This file supplies the schedule with work. The state says which indices of each component are reserved and still

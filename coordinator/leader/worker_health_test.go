@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hone/coordinator/state"
+	"hone/dataset/media/mediafile"
 	"hone/loop"
-	"hone/media/mediafile"
 )
 
 // New memory errors of a card speak against its worker; those from before it connected do not,

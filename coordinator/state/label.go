@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 
+	"hone/api/spec"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/spec"
 )
 
 // A label request asks people to label some examples of a space, by name. Their answers become labels. An example can

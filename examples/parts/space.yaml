@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../../spec/schemas/space.json
+# yaml-language-server: $schema=../../api/spec/schemas/space.json
 #
 # Images of machine parts on a bench, possibly held by a hand. This example uses every feature of a
 # space. Target shares describe deployment; a factor without shares has equally likely levels.

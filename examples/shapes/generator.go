@@ -4,9 +4,9 @@ import (
 	"context"
 	"image"
 
+	"hone/dataset/media/imagefile/stablepng"
 	"hone/gpuworker"
 	"hone/loop"
-	"hone/media/imagefile/stablepng"
 )
 
 // GeneratorName is the generator's name in campaigns.

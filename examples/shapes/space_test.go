@@ -3,8 +3,8 @@ package shapes
 import (
 	"testing"
 
+	"hone/api/spec"
 	"hone/loop"
-	"hone/spec"
 )
 
 func testSpace(t testing.TB) *loop.Space {

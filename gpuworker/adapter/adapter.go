@@ -5,8 +5,8 @@ import (
 	"context"
 
 	"hone/gpuworker"
+	"hone/gpuworker/program"
 	"hone/loop"
-	"hone/program"
 )
 
 // Program adapts a generator program to the agent's Generator interface.

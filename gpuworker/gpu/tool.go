@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"hone/program/child"
+	"hone/gpuworker/program/child"
 )
 
 // ToolTimeout is the timeout for one run of a vendor's tool.

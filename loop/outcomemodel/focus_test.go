@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"hone/api/spec"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
@@ -15,7 +16,6 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/spec"
 	"hone/tests/long"
 )
 

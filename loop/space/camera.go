@@ -11,7 +11,7 @@ import (
 	"hone/internal/lists"
 )
 
-// The camera is an image transform that a worker applies after the generator (package media/camera). A factor whose
+// The camera is an image transform that a worker applies after the generator (package dataset/media/camera). A factor whose
 // field Camera names a parameter sets that parameter. Such factors come last in a space, so the generator gets the
 // same space and scenario without them.
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"hone/api/spec"
 	"hone/internal/lists"
-	"hone/spec"
 )
 
 func TestEachEditIsListed(t *testing.T) {

@@ -22,7 +22,7 @@ from servers import CAMPAIGN, ROOT, Server
 np = pytest.importorskip("numpy")
 
 TIMEOUT = 120
-EXPORTS = ROOT / "cli" / "labelcmd" / "testdata"
+EXPORTS = ROOT / "cmd" / "cli" / "labelcmd" / "testdata"
 PARTS = ["bolt", "nut", "washer & <ring>"]
 
 

@@ -26,7 +26,7 @@ LOGS = {
 @pytest.fixture(scope="module")
 def logs(tmp_path_factory):
     if not os.environ.get("HONE_TRACKERS"):
-        return ROOT / "dataio/tracker/testdata"
+        return ROOT / "dataset/files/tracker/testdata"
 
     folder = tmp_path_factory.mktemp("logs")
     for tracker in LOGS:

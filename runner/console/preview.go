@@ -11,13 +11,13 @@ import (
 	"unicode/utf8"
 
 	"hone/api"
-	"hone/dataio/records"
-	"hone/dataio/trainingdata"
+	"hone/dataset/files/records"
+	"hone/dataset/files/trainingdata"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/mediafile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
-	"hone/media/mediafile"
 )
 
 // PreviewCount is the number of samples that are shown.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/dataio/records"
+	"hone/dataset/files/records"
 	"hone/loop"
 )
 

@@ -9,15 +9,15 @@ import (
 	"path/filepath"
 	"slices"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/loop/arms"
-	"hone/report"
-	"hone/report/describe"
 	"hone/runner/generation/results"
 	"hone/runner/project"
-	"hone/verdicts"
+	"hone/server/report"
+	"hone/server/report/describe"
 
 	"github.com/google/renameio/v2"
 	"hone/internal/private"

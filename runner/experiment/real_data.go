@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/internal/lists"
 	"hone/runner/userdata/labelrequest"
 	"hone/runner/userdata/realimages"

@@ -6,16 +6,16 @@ import (
 	"sync"
 	"time"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/api/problemcode"
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/internal/errcode"
 	"hone/loop/arms"
 	"hone/runner/training/trainer"
 	"hone/runner/userdata/photos"
 	"hone/runner/workspace"
 	"hone/server/experiments"
-	"hone/verdicts"
 )
 
 // experimentRecord keeps the server's record of a run up to date, and fetches its verdicts.

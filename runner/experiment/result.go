@@ -8,17 +8,17 @@ import (
 	"slices"
 	"time"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/arms"
-	"hone/report"
 	"hone/runner/generation/results"
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/verdicts"
+	"hone/server/report"
 )
 
 const reportFile = "report.html"

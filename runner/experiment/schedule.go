@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -19,7 +20,6 @@ import (
 	"hone/runner/training/jobqueue"
 	"hone/runner/userdata"
 	"hone/runner/workspace"
-	"hone/verdicts"
 )
 
 // schedule trains the arms of an experiment, and checks that their models are comparable.

@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/gpuworker/program/decline"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/program/decline"
 	"hone/runner/workspace"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/gpuworker/program/warm"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/program/warm"
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
 	"hone/runner/project/history"

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/runner/night/plan"
 	"hone/runner/workspace"
-	"hone/verdicts/promotion"
 )
 
 // alertPatience bounds the wait for the server's alerts, and for their announcement.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"hone/api"
-	"hone/dataio/labelled"
+	"hone/dataset/files/labelled"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/runner/night/files"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/dataio/importing"
+	"hone/dataset/files/importing"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"

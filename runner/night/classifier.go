@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hone/dataio/predictions"
+	"hone/dataset/files/predictions"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
@@ -15,7 +16,6 @@ import (
 	"hone/runner/night/steps"
 	"hone/runner/training/trainer"
 	"hone/runner/workspace"
-	"hone/verdicts"
 )
 
 // evaluator implements [steps.Evaluator].

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hone/dataio/export"
-	"hone/dataio/groundtruth"
-	"hone/dataio/realdata"
+	"hone/dataset/files/export"
+	"hone/dataset/files/groundtruth"
+	"hone/dataset/files/realdata"
 	"hone/internal/lists"
 	"hone/runner/project"
 	"hone/runner/workspace"

@@ -11,10 +11,11 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/api"
+	"hone/api/spec/specfile"
+	"hone/dataset/media/mediafile"
+	"hone/gpuworker/program/isolation"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/media/mediafile"
-	"hone/program/isolation"
 	"hone/runner/generation/campaigns"
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/request"
@@ -22,7 +23,6 @@ import (
 	"hone/runner/project"
 	"hone/runner/userdata/photos"
 	"hone/runner/workspace"
-	"hone/spec/specfile"
 )
 
 const (

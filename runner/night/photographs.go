@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/api/queuename"
+	"hone/api/spec/usage"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/generation/request"
@@ -14,7 +15,6 @@ import (
 	"hone/runner/night/plan"
 	"hone/runner/project"
 	"hone/runner/training/checks"
-	"hone/spec/usage"
 )
 
 // copies implements [steps.Photographs].

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 
-	"hone/dataio/predictions"
+	"hone/dataset/files/predictions"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"hone/dataio/labelstudio"
+	"hone/dataset/files/labelstudio"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/runner/night/files"

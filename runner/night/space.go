@@ -7,7 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
+	"hone/api/spec"
+	"hone/api/spec/specfile"
+	"hone/api/spec/usage"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -19,10 +23,6 @@ import (
 	"hone/runner/project/history"
 	"hone/runner/training/trainer"
 	"hone/runner/workspace"
-	"hone/spec"
-	"hone/spec/specfile"
-	"hone/spec/usage"
-	"hone/verdicts"
 )
 
 // This file keeps the loop's own space: the project's, with a current camera.

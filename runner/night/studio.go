@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/dataio/labelstudio"
+	"hone/dataset/files/labelstudio"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/report"
 	"hone/runner/project"
+	"hone/server/report"
 )
 
 // maxStudioWarnings bounds the warnings of one sync, in which every task may have the same fault.

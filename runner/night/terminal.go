@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/dataio/importing"
+	"hone/dataset/files/importing"
 	"hone/runner/userdata/photos"
 	"hone/runner/workspace"
 )

@@ -8,10 +8,10 @@ import (
 
 	"hone/api"
 	"hone/api/testset"
-	"hone/dataio/groundtruth"
+	"hone/dataset/files/groundtruth"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/detection"
 	"hone/internal/lists"
-	"hone/media/annotation"
-	"hone/media/detection"
 	"hone/runner/night/plan"
 	"hone/runner/userdata/testimages"
 )

@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/api/spec"
+	"hone/api/spec/specfile"
 	"hone/internal/lists"
 	"hone/loop/arms"
-	"hone/spec"
-	"hone/spec/specfile"
 )
 
 // maxFurtherArms limits the key arms.

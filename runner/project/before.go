@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/program/placeholder"
 )
 
 // BeforeCommand returns the key before if it is a command, and otherwise "".

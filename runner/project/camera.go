@@ -7,10 +7,10 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"hone/api/spec"
+	"hone/dataset/media/camerafit"
 	"hone/internal/lists"
 	"hone/loop/space"
-	"hone/media/camerafit"
-	"hone/spec"
 )
 
 // CameraKey is the key camera: true, false, or a map of parameters, such as {rotation: off, zoom: 0.9..1.2}.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/summary"
+	"hone/dataset/files/summary"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 )

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
+	"hone/dataset/media/imagefile"
 	"hone/internal/activity"
 	"hone/internal/datadir"
 	"hone/internal/lists"
-	"hone/media/imagefile"
 )
 
 // This file finds the files of a project that may be code or configuration, and identifies their versions. The type

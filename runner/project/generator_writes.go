@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"hone/api/code"
+	"hone/gpuworker/program/child"
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/filetree"
-	"hone/program/child"
-	"hone/program/placeholder"
 )
 
 // This file tells a running generator's own writes, such as those to a log or a cache, from the user's edits. All

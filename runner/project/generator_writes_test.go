@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hone/api/code"
-	"hone/program/child"
+	"hone/gpuworker/program/child"
 	"hone/runner/project/foldertest"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/dataio/trainingdata"
+	"hone/dataset/files/trainingdata"
 	"hone/loop/keytag"
 )
 

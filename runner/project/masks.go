@@ -6,9 +6,9 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/dataio/importing/folder"
-	"hone/dataio/realdata"
-	"hone/media/annotation"
+	"hone/dataset/files/importing/folder"
+	"hone/dataset/files/realdata"
+	"hone/dataset/media/annotation"
 )
 
 // MasksKey is the key masks: a pattern for the real masks, alone or in a map with these fields.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/dataio/labelstudio"
-	"hone/dataio/trainingdata"
+	"hone/dataset/files/labelstudio"
+	"hone/dataset/files/trainingdata"
+	"hone/gpuworker/program/placeholder"
 	"hone/loop/keytag"
-	"hone/program/placeholder"
 )
 
 // FirstNightRounds is the number of rounds on a campaign's first night. A first round learns nothing.

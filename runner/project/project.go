@@ -13,17 +13,17 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/dataio/realdata"
+	"hone/api/spec"
+	"hone/api/spec/specfile"
+	"hone/api/spec/spelling"
+	"hone/dataset/files/realdata"
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/space"
-	"hone/program/placeholder"
-	"hone/spec"
-	"hone/spec/specfile"
-	"hone/spec/spelling"
 )
 
 // Document is a file of the project. Its text is nil if the file does not exist.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/dataio/summary"
+	"hone/dataset/files/summary"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/space"

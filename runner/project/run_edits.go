@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/gpuworker/program/isolation"
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/lists"
-	"hone/program/isolation"
-	"hone/program/placeholder"
 )
 
 // This file tells the user's changes during a run from the output of its programs. A file does not say who wrote it:

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"hone/api/spec/keyschema"
+	"hone/api/spec/specfile"
+	"hone/api/spec/spelling"
 	"hone/gpuworker/wire"
 	"hone/internal/filetree"
-	"hone/spec/keyschema"
-	"hone/spec/specfile"
-	"hone/spec/spelling"
 )
 
 // Settings is the content of hone.yaml. Package keytag describes the tags.

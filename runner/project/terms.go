@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/realdata"
+	"hone/dataset/files/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"

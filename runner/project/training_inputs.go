@@ -7,9 +7,9 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"hone/gpuworker/program/isolation"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/program/isolation"
 )
 
 // TrainingInputs identifies what a script's training depends on, besides its samples and the project's other sources.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/program/isolation"
+	"hone/gpuworker/program/isolation"
 	"hone/runner/project/foldertest"
 )
 

@@ -8,17 +8,17 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/dataio/importing/folder"
-	"hone/dataio/trainingdata"
+	"hone/dataset/files/importing/folder"
+	"hone/dataset/files/trainingdata"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/imagefile"
+	"hone/dataset/media/mediafile"
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/media/annotation"
-	"hone/media/imagefile"
-	"hone/media/mediafile"
-	"hone/program/placeholder"
 )
 
 // Script has the keys of hone.yaml for a training command with placeholders, which runs once for each round.

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"hone/gpuworker/program/child"
 	"hone/internal/datadir"
 	"hone/internal/lists"
-	"hone/program/child"
 )
 
 // This file recognises the files of tools and of Hone, and those that Git ignores, which stay on the user's machine.

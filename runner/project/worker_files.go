@@ -10,9 +10,9 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"hone/api/code"
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/filetree"
 	"hone/internal/lists"
-	"hone/program/placeholder"
 )
 
 // This file describes a generator in a worker's own folder, which need not be a whole project.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 
-	"hone/dataio/labelled"
-	"hone/dataio/records"
+	"hone/dataset/files/labelled"
+	"hone/dataset/files/records"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/runner/generation/embedded"

@@ -3,7 +3,7 @@ package userdata
 import (
 	"context"
 
-	"hone/dataio/labelled"
+	"hone/dataset/files/labelled"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/runner/project"

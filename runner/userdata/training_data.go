@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"hone/api"
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/internal/activity"
 	"hone/internal/lists"
 	"hone/loop/sample"

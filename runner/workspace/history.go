@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"hone/api"
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/internal/activity"
 	"hone/loop"
 	"hone/runner/generation/embedded"

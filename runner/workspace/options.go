@@ -7,9 +7,9 @@ import (
 	"io"
 
 	"hone/api"
+	"hone/api/spec/usage"
 	"hone/runner/project"
 	"hone/runner/userdata/photos"
-	"hone/spec/usage"
 )
 
 // Options say how a project runs. The help of hone run explains the flags of the same names.

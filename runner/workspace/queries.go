@@ -4,11 +4,11 @@ import (
 	"context"
 	"embed"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/aggregate"
-	"hone/verdicts"
 )
 
 //go:embed *.sql

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 
+	"hone/gpuworker/program/child"
+	"hone/gpuworker/program/warm"
 	"hone/internal/humanize"
-	"hone/program/child"
-	"hone/program/warm"
 	"hone/runner/project"
 )
 

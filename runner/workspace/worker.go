@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"hone/analytics/verdicts"
+	"hone/gpuworker/program/placeholder"
+	"hone/gpuworker/program/warm"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/loop/arms"
-	"hone/program/placeholder"
-	"hone/program/warm"
 	"hone/runner/console"
 	"hone/runner/generation/codesend"
 	"hone/runner/generation/embedded"
-	"hone/verdicts"
 )
 
 // WorkerOptions are what differs between the workers of the operations.

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop/monitoring"
 	"hone/server/history"
 	"hone/server/photographs"
-	"hone/verdicts/promotion"
 )
 
 // Nights returns the source of the alerts on nightly loops: api.RuleNight and api.RuleOverdue.

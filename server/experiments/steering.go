@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
@@ -16,7 +17,6 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/decide"
-	"hone/verdicts"
 )
 
 // This file says which signals steered which rounds of an arm. It reads them from the stored decisions.

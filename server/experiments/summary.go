@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
@@ -12,7 +13,6 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/space"
-	"hone/verdicts"
 )
 
 // Summary describes an experiment from the state alone.

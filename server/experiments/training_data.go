@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
@@ -11,7 +12,6 @@ import (
 	"hone/loop/arms"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/verdicts"
 )
 
 // This file says what the arms of an experiment with the control before were trained on, and what that has cost.

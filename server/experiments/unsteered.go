@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -14,7 +15,6 @@ import (
 	"hone/loop/aggregate"
 	"hone/loop/decide"
 	"hone/loop/roundnote"
-	"hone/verdicts"
 )
 
 // This file says why nothing steered a campaign, and what to change.

@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/verdicts"
 )
 
 // Find returns an experiment. The common prefix of any seed's campaigns names it too.

@@ -3,10 +3,10 @@ package history
 import (
 	"context"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
-	"hone/verdicts"
 )
 
 // Changes returns the changes of a line's campaigns, oldest first. query must offer the live tables.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/internal/lru"
-	"hone/verdicts/promotion"
 )
 
 // decodedEntries has entries by their bodies. Each change of a loop reads its whole history, which grows every night.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/analytics/verdicts"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/verdicts"
 )
 
 // maxNamedVersions is the number of unsealed versions that a sentence names.

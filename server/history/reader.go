@@ -9,11 +9,11 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/internal/lru"
 	"hone/internal/sqlfile"
-	"hone/verdicts"
 )
 
 var (

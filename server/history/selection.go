@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/aggregate"
 	"hone/loop/monitoring"
-	"hone/verdicts"
 )
 
 // Selection selects the outcomes that are in a slice, and have all of some classes.

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // BodyMemory is the memory budget, in bytes, for request bodies that are buffered: documents and JSON.

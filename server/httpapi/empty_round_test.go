@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hone/coordinator"
+	"hone/gpuworker/program/decline"
 	"hone/loop"
-	"hone/program/decline"
 )
 
 func TestWaitingForARoundWithoutSamplesFailsWithTheCause(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/loop"
 	"hone/server/httpapi/models"
 	"hone/server/httpapi/route"
 	"hone/server/httpapi/route/routetest"
-	"hone/spec"
 )
 
 const partsSpace = `

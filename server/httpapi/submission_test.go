@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator"
 	"hone/internal/lists"
 	loopspace "hone/loop/space"
-	"hone/spec"
 	"hone/tests/coordinatortest"
 	"hone/tests/long"
 )

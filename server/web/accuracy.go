@@ -12,7 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/report"
+	"hone/server/report"
 )
 
 // Bounds that keep a page small for any number of model versions and slices.

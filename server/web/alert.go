@@ -5,10 +5,10 @@ import (
 	"net/url"
 	"time"
 
+	"hone/analytics/verdicts"
 	"hone/api"
+	"hone/api/spec/period"
 	"hone/internal/lists"
-	"hone/spec/period"
-	"hone/verdicts"
 )
 
 // alertExamples is the number of failing examples that an alert's page shows.

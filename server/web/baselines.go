@@ -3,8 +3,8 @@ package web
 import (
 	"context"
 
+	"hone/analytics/verdicts"
 	"hone/api"
-	"hone/verdicts"
 )
 
 // baselines has the sizes of the earlier data, for the campaigns of a page that belong to the control before.

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/api/waitreason"
+	"hone/dataset/media/mediafile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	spaces "hone/loop/space"
-	"hone/media/mediafile"
-	"hone/report/describe"
-	"hone/verdicts"
+	"hone/server/report/describe"
 )
 
 // campaignView is the data of a campaign's progress page. campaignFrame has what all pages of a campaign share, and

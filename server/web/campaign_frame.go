@@ -7,12 +7,12 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
+	"hone/api/spec"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/spec"
-	"hone/verdicts"
 )
 
 // campaignFrame is the data that all pages of a campaign share: the campaign, and the header with its status, tabs and

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/verdicts"
 )
 
 const (

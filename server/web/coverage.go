@@ -11,7 +11,7 @@ import (
 
 	"hone/api"
 	"hone/loop/space"
-	"hone/report"
+	"hone/server/report"
 )
 
 // coverageMap is a coverage response as the rows of a table, for the component "coverage". The rows and columns are the

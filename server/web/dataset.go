@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/api/queuename"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/verdicts"
 )
 
 // datasetView is the samples of one dataset version.

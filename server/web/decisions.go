@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -15,7 +16,6 @@ import (
 	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/server/resultcache"
-	"hone/spec"
 )
 
 const (

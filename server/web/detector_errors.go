@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/api/testset"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/report"
-	"hone/verdicts"
+	"hone/server/report"
 )
 
 // This file shows a nightly detector's errors on the fixed set, of which its outcomes have only the totals.

@@ -22,7 +22,7 @@
 //
 // The components are in templates/shared/components.html, with their types in components.go; styles/0-tokens.css has
 // the colours and sizes, and styles/2-components.css the classes. Template functions are in format.go;
-// those for tables are in [hone/report/htmltable].
+// those for tables are in [hone/server/report/htmltable].
 //
 // # Live updates
 //
@@ -53,7 +53,7 @@
 //
 // The pages of examples have no routes of their own: package verdicts builds their queries, which run with the
 // visitor's role. Their first paint waits for the grid, and [cachedCurrent] keeps an erased example out of it.
-// [hone/verdicts.Source.FindSamples] finds the image of an outcome that has only a name.
+// [hone/analytics/verdicts.Source.FindSamples] finds the image of an outcome that has only a name.
 //
 // # Failures
 //

@@ -9,7 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/report/describe"
+	"hone/server/report/describe"
 )
 
 // Bounds of what is shown of a drift: the factors that drifted most, and their levels that moved most.

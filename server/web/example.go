@@ -6,13 +6,13 @@ import (
 	"net/url"
 	"strconv"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/verdicts"
 )
 
 // exampleView is an imported or generated sample, with every model's result on it.

@@ -8,13 +8,13 @@ import (
 	"html/template"
 	"slices"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/api/queuename"
 	"hone/api/testset"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/report"
-	"hone/verdicts"
+	"hone/server/report"
 )
 
 // This file gathers the models' results on one example: its outcomes, the errors of nightly detectors, and the

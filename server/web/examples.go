@@ -9,15 +9,15 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
+	"hone/api/spec"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/sample"
 	loopspace "hone/loop/space"
 	"hone/server/resultcache"
-	"hone/spec"
-	"hone/verdicts"
 )
 
 // anyResult is the key in [verdicts.Page.Counts] of all examples, whether right or wrong.

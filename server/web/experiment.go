@@ -5,11 +5,11 @@ import (
 	"html/template"
 	"net/url"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop/arms"
-	"hone/report"
-	"hone/verdicts"
+	"hone/server/report"
 )
 
 func experimentURL(name string) string { return "/experiments/" + url.PathEscape(name) }

@@ -13,13 +13,13 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"hone/analytics/verdicts"
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/statistics"
-	"hone/report/describe"
-	"hone/verdicts"
-	"hone/verdicts/promotion"
+	"hone/server/report/describe"
 )
 
 // functions are the functions of all templates. Those that format a number take any numeric type, or a pointer to one.

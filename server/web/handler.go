@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"hone/api"
-	"hone/report"
+	"hone/server/report"
 	"hone/server/resultcache"
 )
 

@@ -14,7 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/report/describe"
+	"hone/server/report/describe"
 )
 
 // defaultNights is the number of the latest nights that a history shows, unless the visitor chooses another.

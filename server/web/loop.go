@@ -7,12 +7,12 @@ import (
 	"net/url"
 	"strings"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/api/queuename"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/verdicts/promotion"
 )
 
 // loopView is the page of a nightly loop. All its facts are those of package promotion, as in hone status.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/loop"
-	"hone/verdicts/promotion"
 )
 
 // This file has the forms with which a tuner overrules a nightly loop. The server only records an action, because the

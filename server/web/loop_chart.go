@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
-	"hone/verdicts/promotion"
 )
 
 // defaultDays is the period of a loop's chart, unless the visitor chooses another.

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"hone/analytics/verdicts"
 	"hone/api"
+	"hone/api/spec/usage"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/spec/usage"
-	"hone/verdicts"
 )
 
 const (

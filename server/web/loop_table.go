@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/verdicts/promotion"
 )
 
 // minFolded is the fewest uneventful nights in a row that share a row of the table.

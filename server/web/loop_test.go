@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
-	"hone/verdicts/promotion"
 )
 
 // loopHistory builds the entries of the loop lab. Its first night is that of 1 March 2025.

@@ -3,10 +3,10 @@ package web
 import (
 	"context"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/api/queuename"
 	"hone/loop/sample"
-	"hone/verdicts"
 )
 
 // missingFiles explains the tiles without an image, for the component "missing-files".

@@ -12,7 +12,7 @@ import (
 	"hone/loop/roundnote"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/report/describe"
+	"hone/server/report/describe"
 )
 
 // Bounds of a decision's lists.

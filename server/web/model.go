@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/report"
-	"hone/verdicts"
+	"hone/server/report"
 )
 
 // A model's page counts at most maxLevels levels, and shows at most maxSliceRows of them.

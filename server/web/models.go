@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/server/resultcache"
-	"hone/verdicts"
 )
 
 // recentModels is the number of the latest model versions that are offered for a comparison, and searched for

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/space"
-	"hone/spec"
 )
 
 // overrides is the pins and bans in the latest version of a campaign's policy. A pin gives a slice a fixed share of

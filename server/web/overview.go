@@ -5,11 +5,11 @@ import (
 	"context"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/report"
-	"hone/verdicts"
+	"hone/server/report"
 )
 
 // pageSize is the number of rows in a page of a list.

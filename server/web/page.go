@@ -16,7 +16,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/report/htmltable"
+	"hone/server/report/htmltable"
 )
 
 // view is a page of the UI.

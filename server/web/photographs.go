@@ -9,13 +9,13 @@ import (
 	"path"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/api/queuename"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/report"
-	"hone/verdicts"
+	"hone/server/report"
 )
 
 // photograph is an example of a label request. Some are texts or clips.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/report"
+	"hone/server/report"
 	"hone/server/resultcache"
 )
 

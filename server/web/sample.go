@@ -9,11 +9,11 @@ import (
 	"strconv"
 
 	"hone/api"
+	"hone/dataset/media/mediafile"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
 	loopspace "hone/loop/space"
-	"hone/media/mediafile"
 )
 
 // imageSize is the size in pixels that is requested for the image of a single sample.

@@ -6,11 +6,11 @@ import (
 	"net/url"
 	"strconv"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/verdicts"
 )
 
 // sliceView is one slice of a campaign.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"hone/report"
+	"hone/server/report"
 )
 
 //go:embed static styles templates

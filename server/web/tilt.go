@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"hone/api"
-	"hone/report/describe"
+	"hone/server/report/describe"
 )
 
 // tilt describes how sample scores shifted a round, with links to the levels' samples. It is nil without a tilt.

@@ -12,8 +12,8 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/report"
-	"hone/report/describe"
+	"hone/server/report"
+	"hone/server/report/describe"
 )
 
 // timeAxis is the horizontal axis of a history: dates, or the numbers of the nights if many of them share a date. A

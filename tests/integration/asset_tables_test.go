@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/assetcmd"
+	"hone/cmd/cli/assetcmd"
 )
 
 func TestAssetTablesKeepTheirValues(t *testing.T) {

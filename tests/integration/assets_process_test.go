@@ -17,7 +17,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/assetcmd"
+	"hone/cmd/cli/assetcmd"
 	"hone/loop"
 	"hone/tests/await"
 	"hone/tests/long"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 )
 
 func TestAServerWithoutTokensRecordsTheAuthorOfEachChange(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/tests/await"
 	"hone/tests/long"
 )

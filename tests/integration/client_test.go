@@ -20,7 +20,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	honecli "hone/cli"
+	honecli "hone/cmd/cli"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/loop/space"

@@ -15,11 +15,11 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
-	"hone/cli/datacmd"
+	"hone/cmd/cli/cmdutil"
+	"hone/cmd/cli/datacmd"
+	"hone/dataset/lake/laketest"
 	"hone/examples/shapes"
 	"hone/internal/ports"
-	"hone/lake/laketest"
 	"hone/tests/await"
 	"hone/tests/long"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 )
 
 func TestVerifyFailsForASilentNode(t *testing.T) {

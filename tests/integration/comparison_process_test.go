@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"hone/analytics/verdicts"
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/tests/long"
-	"hone/verdicts"
 )
 
 // trial is a server with one space, on which tests create experiments and post outcomes.

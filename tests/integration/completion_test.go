@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli"
+	"hone/cmd/cli/cmdutil"
 )
 
 func TestComplete(t *testing.T) {

@@ -21,10 +21,10 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
+	"hone/coordinator/gate/gatepool"
 	"hone/coordinator/state"
 	"hone/examples/shapes"
-	"hone/gate/gatepool"
 	"hone/gpuworker"
 	"hone/internal/ports"
 	"hone/loop"

@@ -14,8 +14,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	honecli "hone/cli"
-	"hone/cli/cmdutil"
+	honecli "hone/cmd/cli"
+	"hone/cmd/cli/cmdutil"
 	"hone/internal/lists"
 	"hone/loop"
 )

@@ -9,9 +9,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hone/dataio/recordfile"
-	recordtypes "hone/dataio/records"
-	"hone/dataio/tablefile"
+	"hone/dataset/files/recordfile"
+	recordtypes "hone/dataset/files/records"
+	"hone/dataset/files/tablefile"
 	"hone/internal/lists"
 	"hone/internal/spreadsheet"
 	"hone/runner/generation/results"

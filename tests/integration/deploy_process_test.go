@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/datacmd"
+	"hone/cmd/cli/datacmd"
 	"hone/examples/shapes"
 	"hone/tests/await"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"hone/dataset/media/imagefile"
 	"hone/examples/shapes"
-	"hone/media/imagefile"
 	"hone/tests/long"
 )
 

@@ -18,12 +18,12 @@ import (
 
 	"hone/api"
 	"hone/api/testset"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
+	"hone/dataset/lake/laketest"
+	"hone/dataset/media/callfiles"
 	"hone/internal/lists"
-	"hone/lake/laketest"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/callfiles"
 	"hone/tests/await"
 	"hone/tests/long"
 )

@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
+	"hone/dataset/media/callfiles"
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/callfiles"
 	"hone/tests/await"
 	"hone/tests/long"
 )

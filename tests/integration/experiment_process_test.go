@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/loop"

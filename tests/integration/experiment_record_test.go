@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/loop/arms"
 	"hone/runner/project/foldertest"
 	"hone/tests/await"

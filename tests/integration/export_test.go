@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
-	"hone/lake/laketest"
+	"hone/cmd/cli/cmdutil"
+	"hone/dataset/lake/laketest"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/loop/space"

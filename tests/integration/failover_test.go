@@ -19,11 +19,11 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/gate"
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
-	"hone/gate"
+	"hone/dataset/lake"
 	"hone/gpuworker"
-	"hone/lake"
 	"hone/loop"
 	"hone/server"
 	"hone/server/httpapi"

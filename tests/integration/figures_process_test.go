@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/tests/await"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli"
+	"hone/cmd/cli/cmdutil"
 	"hone/coordinator/fleet"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/examples/shapes"
 	"hone/tests/await"
 	"hone/tests/long"

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
+	"hone/dataset/lake/laketest"
 	"hone/examples/shapes"
-	"hone/lake/laketest"
 	"hone/loop"
 	"hone/tests/await"
 	"hone/tests/long"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/dataio/importing"
+	"hone/dataset/files/importing"
 	"hone/examples/shapes"
 	"hone/tests/await"
 	"hone/tests/long"

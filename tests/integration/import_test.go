@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
-	"hone/cli/datacmd"
+	"hone/cmd/cli/cmdutil"
+	"hone/cmd/cli/datacmd"
 	"hone/loop"
 	"hone/loop/sample"
 )

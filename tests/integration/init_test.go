@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
-	"hone/cli/spacecmd"
+	"hone/cmd/cli/cmdutil"
+	"hone/cmd/cli/spacecmd"
 )
 
 func TestInit(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"hone/api"
-	"hone/cli/labelcmd"
-	"hone/dataio/labelling"
+	"hone/cmd/cli/labelcmd"
+	"hone/dataset/files/labelling"
 	"hone/internal/lists"
 	"hone/runner/generation/results"
 	"hone/tests/long"

@@ -12,8 +12,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	"hone/cli/labelcmd"
-	"hone/dataio/labelling"
+	"hone/cmd/cli/labelcmd"
+	"hone/dataset/files/labelling"
 	"hone/internal/lists"
 )
 

@@ -11,14 +11,14 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	"hone/cli/labelcmd"
+	"hone/cmd/cli/labelcmd"
 )
 
 const (
 	studioImageSize = `"original_width": 40, "original_height": 20`
 	studioTriangle  = `"points": [[0, 0], [50, 0], [0, 50]]`
 	studioSquare    = `"x": 10, "y": 10, "width": 5, "height": 5`
-	// studioStroke is the mask of cli/labelcmd/testdata/brush.json.
+	// studioStroke is the mask of cmd/cli/labelcmd/testdata/brush.json.
 	studioStroke = `"rle": [0,0,12,128,57,27,255,1,103,0,201,255,249,60,3,39,255,228,240,12,159,255,147,192,50,127,255,2,` +
 		`179,0,143,255,128,161,128,70,121,193,57,192,0]`
 )

@@ -14,10 +14,10 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
-	"hone/cli/datacmd"
+	"hone/cmd/cli/cmdutil"
+	"hone/cmd/cli/datacmd"
+	"hone/dataset/media/annotation"
 	"hone/loop"
-	"hone/media/annotation"
 	"hone/tests/long"
 )
 

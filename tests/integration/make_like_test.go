@@ -16,10 +16,10 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
-	"hone/cli/datacmd"
+	"hone/cmd/cli/cmdutil"
+	"hone/cmd/cli/datacmd"
 	"hone/loop"
-	"hone/report"
+	"hone/server/report"
 	"hone/tests/long"
 )
 

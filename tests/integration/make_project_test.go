@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/datacmd"
-	"hone/spec"
+	"hone/api/spec"
+	"hone/cmd/cli/datacmd"
 	"hone/tests/long"
 )
 

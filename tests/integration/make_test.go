@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
-	"hone/cli/datacmd"
+	"hone/cmd/cli/cmdutil"
+	"hone/cmd/cli/datacmd"
 	"hone/examples/shapes"
 )
 

@@ -21,11 +21,11 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/cmdutil"
-	"hone/cli/demo"
+	"hone/cmd/cli/cmdutil"
+	"hone/cmd/cli/demo"
 	"hone/examples/shapes"
-	"hone/report/reporttest"
 	"hone/server"
+	"hone/server/report/reporttest"
 	"hone/tests/await"
 	"hone/tests/long"
 )

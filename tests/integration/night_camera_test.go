@@ -13,7 +13,7 @@ import (
 	"golang.org/x/image/bmp"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/tests/long"
 )
 

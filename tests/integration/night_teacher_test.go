@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/internal/filetree"
 	"hone/tests/long"
 )

@@ -19,7 +19,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/runner/night"
 	"hone/tests/long"
 )

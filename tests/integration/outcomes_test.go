@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/internal/ports"
 	"hone/server/sqlconsole"
 	"hone/tests/long"

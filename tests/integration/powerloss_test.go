@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hone/dataset/lake"
 	"hone/internal/fault"
-	"hone/lake"
 	"hone/loop"
 	"hone/tests/powerloss"
 )

@@ -13,7 +13,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
-	"hone/report"
+	"hone/server/report"
 	"hone/tests/long"
 )
 

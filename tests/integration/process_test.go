@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"hone/cli"
-	"hone/cli/demo"
+	"hone/cmd/cli"
+	"hone/cmd/cli/demo"
 	_ "hone/internal/fault/faulttest" // the processes of this binary obey HONE_FAULT
 	"hone/tests/await"
 	"hone/tests/long"

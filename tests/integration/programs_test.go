@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
+	"hone/gpuworker/program"
 	"hone/loop"
-	"hone/program"
 	"hone/tests/await"
 	"hone/tests/long"
 )

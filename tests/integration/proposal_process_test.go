@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/examples/shapes"
 	"hone/tests/await"
 	"hone/tests/long"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/examples/shapes"
 	"hone/internal/ports"
 	"hone/tests/await"

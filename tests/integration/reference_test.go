@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	honecli "hone/cli"
+	honecli "hone/cmd/cli"
 )
 
 // TestCLIPage checks that docs/cli.md matches the help of every command.

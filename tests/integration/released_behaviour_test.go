@@ -19,7 +19,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/spec"
+	"hone/api/spec"
 	"hone/tests/long"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	honecli "hone/cli"
+	honecli "hone/cmd/cli"
 	"hone/tests/long"
 	"hone/tests/released"
 )

@@ -19,8 +19,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"hone/cli"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli"
+	"hone/cmd/cli/cmdutil"
 	"hone/coordinator/state"
 	"hone/tests/long"
 	"hone/tests/released"

@@ -11,12 +11,12 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/api/spec"
+	"hone/cmd/cli/cmdutil"
 	"hone/examples/shapes"
 	loopspace "hone/loop/space"
-	"hone/report"
-	"hone/report/reporttest"
-	"hone/spec"
+	"hone/server/report"
+	"hone/server/report/reporttest"
 	"hone/tests/await"
 	"hone/tests/long"
 )

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
+	"hone/dataset/lake/laketest"
 	"hone/internal/ports"
-	"hone/lake/laketest"
 	"hone/tests/await"
 	"hone/tests/long"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/examples/shapes"
 	"hone/internal/ports"
 	"hone/tests/await"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	honecli "hone/cli"
+	honecli "hone/cmd/cli"
 	"hone/coordinator"
 	"hone/ingest"
 	"hone/server"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/runner/experiment"

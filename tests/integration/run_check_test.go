@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/runner"
 	"hone/tests/long"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/internal/ports"
 	"hone/tests/await"
 	"hone/tests/long"

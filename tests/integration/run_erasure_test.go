@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
-	rows "hone/dataio/records"
+	"hone/cmd/cli/cmdutil"
+	rows "hone/dataset/files/records"
+	"hone/dataset/media/imagefile"
 	"hone/examples/shapes"
-	"hone/media/imagefile"
 	"hone/runner/userdata/erased"
 	"hone/tests/long"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 )
 
 // runWithLabels runs a project whose calls write two images, and then run a command. It returns the output on one line.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hone/report"
+	"hone/server/report"
 	"hone/tests/long"
 )
 

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/runner/project/foldertest"
 	"hone/tests/long"
 )

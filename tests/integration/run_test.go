@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/runner/experiment"
 	"hone/tests/await"
 	"hone/tests/long"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 )
 
 // Any of a cluster's nodes may be named: the command goes where they send it.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli"
+	"hone/cmd/cli/cmdutil"
 	"hone/examples/shapes"
 	"hone/tests/await"
 	"hone/tests/long"

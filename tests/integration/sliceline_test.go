@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/analysiscmd"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/analysiscmd"
+	"hone/cmd/cli/cmdutil"
 )
 
 // The SliceLine scores of a table equal the formula's for every conjunction.

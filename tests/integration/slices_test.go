@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
+	"hone/api/spec"
+	"hone/cmd/cli/cmdutil"
 	loopspace "hone/loop/space"
-	"hone/spec"
 	"hone/tests/long"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/runner/generation/embedded"
 	"hone/tests/await"
 	"hone/tests/long"

@@ -18,10 +18,10 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/dataio/labelstudio"
+	"hone/dataset/files/labelstudio"
 	"hone/internal/lists"
-	"hone/report"
 	nightfiles "hone/runner/night/files"
+	"hone/server/report"
 	"hone/tests/await"
 	"hone/tests/long"
 )

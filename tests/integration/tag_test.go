@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 )
 
 // The response of the Python package is shown in words: which factors have no tags, and why.

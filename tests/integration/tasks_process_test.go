@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/examples/shapes"
 	"hone/loop/evidence"
 	loopspace "hone/loop/space"
-	"hone/spec"
 	"hone/tests/await"
 )
 

@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"testing"
 
+	"hone/dataset/lake/laketest"
 	"hone/internal/filetree"
 	"hone/internal/ports"
-	"hone/lake/laketest"
 	"hone/runner/project/foldertest"
 	"hone/tests/long"
 )

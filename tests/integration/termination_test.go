@@ -17,8 +17,8 @@ import (
 
 	"hone/api"
 	"hone/gpuworker"
+	"hone/gpuworker/program/decline"
 	"hone/loop"
-	"hone/program/decline"
 	"hone/runner/generation/request"
 	"hone/tests/long"
 )

@@ -17,7 +17,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/internal/lists"
 	"hone/loop/sample"
 	"hone/tests/long"

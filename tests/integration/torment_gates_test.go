@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/coordinator/gate"
+	"hone/coordinator/gate/gatepool"
 	"hone/examples/shapes"
-	"hone/gate"
-	"hone/gate/gatepool"
 	"hone/loop"
 	"hone/server"
 	"hone/tests/await"

@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"time"
 
+	"hone/dataset/lake/laketest"
 	"hone/examples/shapes"
-	"hone/lake/laketest"
 	"hone/tests/await"
 )
 

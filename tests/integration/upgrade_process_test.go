@@ -13,8 +13,8 @@ import (
 
 	"hone/api"
 	"hone/api/leadersocket"
+	"hone/coordinator/gate"
 	"hone/coordinator/state"
-	"hone/gate"
 	"hone/internal/ports"
 	"hone/internal/wait"
 	"hone/loop"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/cli/datacmd"
+	"hone/cmd/cli/datacmd"
 	"hone/tests/long"
 )
 

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"hone/analytics/verdicts"
 	"hone/api"
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/loop/arms"
 	"hone/tests/long"
-	"hone/verdicts"
 )
 
 // seeds creates an experiment with three seeds in a space with a criterion, and posts 200 rows for each model.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"hone/analytics/verdicts"
 	"hone/loop/aggregate"
 	"hone/tests/long"
-	"hone/verdicts"
 )
 
 // totalRow returns a row with a reserved name. It escapes spaces, at which trial.seeds separates rows.

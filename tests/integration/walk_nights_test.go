@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/tests/await"
-	"hone/verdicts/promotion"
 )
 
 const (

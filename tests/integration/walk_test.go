@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/net/html"
 
-	"hone/cli/cmdutil"
+	"hone/cmd/cli/cmdutil"
 	"hone/tests/long"
 )
 

@@ -59,7 +59,7 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 		"moved file":       {script: "git mv deploy/build build", want: "run  deploy: deploy/build has changed"},
 		"PyTorch code":     {script: listTorch + "echo import torch >python/a.py", want: "run  clients: python/a.py"},
 		"other Python":     {script: listTorch + "echo import json >python/a.py", want: "skip clients:"},
-		"one race package": {script: "commit gate/gatepool/a.go", want: "race detector: gate/gatepool\n"},
+		"one race package": {script: "commit coordinator/gate/gatepool/a.go", want: "race detector: coordinator/gate/gatepool\n"},
 		"HTTP handler":     {script: "commit server/httpapi/a/a.go", want: "skip race-servers: server/httpapi/a/a.go has changed"},
 		"packaging":        {script: "commit pyproject.toml", want: " python install\n"},
 		"all":              {arguments: "all", want: all},

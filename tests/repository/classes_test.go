@@ -7,10 +7,10 @@ import (
 
 // usesOfClassKey says why each file may use the loose key of a class's name.
 var usesOfClassKey = map[string]string{
-	"loop/evidence/class_identity.go": "it has the rule",
-	"dataio/summary/classes.go":       "it gives the rule a key that also ignores the format of a number",
-	"analytics/lineage.go":            "it has the rule in SQL, which a test compares",
-	"report/class_colour.go":          "two classes may share a colour",
+	"loop/evidence/class_identity.go":  "it has the rule",
+	"dataset/files/summary/classes.go": "it gives the rule a key that also ignores the format of a number",
+	"analytics/lineage.go":             "it has the rule in SQL, which a test compares",
+	"server/report/class_colour.go":    "two classes may share a colour",
 }
 
 // The key is equal for distinct classes, such as M2.5 and M25, so a comparison by the key merges them.

@@ -3,14 +3,12 @@ package repository
 import (
 	"maps"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 )
 
-// layers maps the folders in the table of docs/architecture.md to their rows. Higher rows have higher numbers.
+// layers maps the folders in the first drawing of docs/architecture.md to their lines. Higher lines have higher numbers.
 type layers map[string]int
 
 func readLayers(t *testing.T) layers {
@@ -19,11 +17,19 @@ func readLayers(t *testing.T) layers {
 	if err != nil {
 		t.Fatal(err)
 	}
+	drawing := strings.Split(string(page), "```\n")[1]
 
 	rows := layers{}
-	for _, m := range regexp.MustCompile("(?m)^\\| (\\d+) \\| `([a-z]+)/` \\|").FindAllStringSubmatch(string(page), -1) {
-		rows[m[2]], _ = strconv.Atoi(m[1])
+	for i, line := range strings.Split(drawing, "\n") {
+		for folder := range strings.FieldsSeq(line) {
+			rows[strings.TrimSuffix(folder, "/")] = strings.Count(drawing, "\n") - i
+		}
 	}
+
+	// The folders beside the drawing.
+	rows["tests"] = rows["cmd"] + 1
+	rows["bench"] = rows["cmd"] + 1
+	rows["examples"] = rows["server"]
 	rows[""] = rows["loop"] // the root package only embeds files
 	return rows
 }
@@ -42,7 +48,7 @@ func TestImportsPointToLowerRows(t *testing.T) {
 	for folder, files := range sources(t) {
 		from, ok := rows.of(folder)
 		if !ok {
-			t.Errorf("%s is in no row of the table in docs/architecture.md", folder)
+			t.Errorf("%s is in no line of the drawing in docs/architecture.md", folder)
 			continue
 		}
 
@@ -73,25 +79,27 @@ var prohibitions = []struct {
 	reason          string
 }{
 	{
-		folders: []string{"api", "spec", "loop", "internal", "media", "dataio", "coordinator", "gate", "gpuworker", "ingest", "lake", "program", "examples", "cmd/honeworker",
-			"runner/project", "server/flight", "server/httpapi", "server/web", "report", "verdicts"},
-		except:       []string{"internal/duck", "dataio/tablefile", "dataio/evalfile"},
+		folders: []string{
+			"api", "loop", "internal", "dataset", "coordinator", "gpuworker", "ingest", "analytics/verdicts", "examples",
+			"cmd/honeworker", "runner/project", "server/flight", "server/httpapi", "server/report", "server/web",
+		},
+		except:       []string{"internal/duck", "dataset/files/tablefile", "dataset/files/evalfile"},
 		dependencies: []string{"C", "github.com/duckdb"},
 		reason:       "users' programs and honeworker build without a C compiler, and each test binary that links DuckDB is slow to build",
 	},
 	{
 		folders:      []string{"server/web"},
-		dependencies: []string{"hone/coordinator", "hone/lake", "hone/server/httpapi"},
+		dependencies: []string{"hone/coordinator", "hone/dataset/lake", "hone/server/httpapi"},
 		reason:       "pages read only the HTTP API, which enforces the caller's permissions",
 	},
 	{
-		folders:      []string{"cmd/honeworker", "gpuworker", "program", "runner/project"},
-		dependencies: []string{"hone/coordinator", "hone/lake", "hone/server"},
+		folders:      []string{"cmd/honeworker", "gpuworker", "runner/project"},
+		dependencies: []string{"hone/coordinator", "hone/dataset/lake", "hone/server"},
 		reason:       "a worker knows the cluster only through its WebSocket and the HTTP API",
 	},
 	{
 		folders:      []string{"runner"},
-		dependencies: []string{"github.com/urfave/cli", "hone/cli"},
+		dependencies: []string{"github.com/urfave/cli", "hone/cmd/cli"},
 		reason:       "flags and output belong to the commands, which pass workspace.Options",
 	},
 	{

@@ -11,10 +11,10 @@ import (
 // takes about ten seconds to link with DuckDB, three with Parquet, and one without either.
 var heavyLibraries = []struct{ name, path, packages string }{
 	{"DuckDB", "github.com/duckdb", `
-		analytics dataio/evalfile dataio/tablefile runner runner/training/trainer server tests/integration`},
+		analytics dataset/files/evalfile dataset/files/tablefile runner runner/training/trainer server tests/integration`},
 	{"Parquet", "github.com/apache/arrow-go/v18/parquet", `
-		bench/dispatch cli/campaigncmd cli/fleetcmd cli/worker dataio/export dataio/importing dataio/labelled
-		dataio/predictions dataio/recordfile gate/gatepool ingest lake program runner/generation/campaigns
+		bench/dispatch cmd/cli/campaigncmd cmd/cli/fleetcmd cmd/cli/worker dataset/files/export dataset/files/importing dataset/files/labelled
+		dataset/files/predictions dataset/files/recordfile coordinator/gate/gatepool ingest dataset/lake gpuworker/program runner/generation/campaigns
 		runner/generation/reuse runner/project/projectdraft runner/userdata/baseline`},
 }
 
@@ -71,7 +71,7 @@ var compiledAgain = map[string]string{
 	"loop/sample":         "loop/internal/looptest loop/space",
 	"loop/space":          "loop/internal/looptest",
 	"server/httpapi":      "tests/coordinatortest",
-	"spec":                "dataio/labelling dataio/labelstudio dataio/summary runner/project spec/specfile",
+	"api/spec":            "api/spec/specfile dataset/files/labelling dataset/files/labelstudio dataset/files/summary runner/project",
 }
 
 func TestOnlyTheListedPackagesAreCompiledAgainForTheTestsOfAnother(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 // pure reports whether a package must decide from values alone: no clock, global randomness, I/O or goroutine. Its
 // tests may read files.
 func pure(folder string) bool {
-	return !strings.HasSuffix(folder, "test") && under(folder, "loop", "gate/gatepool/audit", "tests/simulation",
+	return !strings.HasSuffix(folder, "test") && under(folder, "loop", "coordinator/gate/gatepool/audit", "tests/simulation",
 		"coordinator/budget", "coordinator/fleet", "coordinator/health", "coordinator/leader", "coordinator/schedule", "coordinator/state",
-		"media/chat", "internal/flatbuffer", "media/imagefile", "internal/invalid", "loop/keytag",
-		"internal/lists", "media/quality", "runner/night/plan", "runner/night/steps")
+		"dataset/media/chat", "internal/flatbuffer", "dataset/media/imagefile", "internal/invalid", "loop/keytag",
+		"internal/lists", "dataset/media/quality", "runner/night/plan", "runner/night/steps")
 }
 
 // impure are the packages that do I/O, wait or are nondeterministic. math/rand/v2 is checked by name instead.
@@ -86,10 +86,10 @@ func TestNoTestSleeps(t *testing.T) {
 // C34: the product starts every process through package child, which withholds credentials by default.
 func TestChildProcessesStartInOnePlaceC34(t *testing.T) {
 	t.Chdir(root)
-	exempt := []string{"program/child/", "analytics/process.go", // it builds its environment from nothing
-		"media/mediareader/process.go", // it passes on only the variables by which Python finds its packages
-		"internal/supervisor/",         // it passes on the environment that it was given
-		"bench/", "internal/fault/faulttest/", "lake/laketest/", "tests/"}
+	exempt := []string{"gpuworker/program/child/", "analytics/process.go", // it builds its environment from nothing
+		"dataset/media/mediareader/process.go", // it passes on only the variables by which Python finds its packages
+		"internal/supervisor/",                 // it passes on the environment that it was given
+		"bench/", "internal/fault/faulttest/", "dataset/lake/laketest/", "tests/"}
 	starters := map[string][]string{"os/exec": {"Command", "CommandContext"}, "os": {"StartProcess"}, "syscall": {"Exec", "ForkExec", "StartProcess"}}
 	for _, files := range sources(t) {
 		for _, s := range files {

@@ -9,9 +9,9 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/dataset/media/quality/fingerprint"
 	"hone/loop"
 	loopsample "hone/loop/sample"
-	"hone/media/quality/fingerprint"
 )
 
 // fingerprintOf returns the fingerprint of a sample, or nil. A third of the campaigns have fingerprints. Their first

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"hone/coordinator/gate/gatepool/audit"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
-	"hone/gate/gatepool/audit"
 	"hone/loop"
 )
 

@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"time"
 
+	"hone/coordinator/gate/gatepool/audit"
 	"hone/coordinator/health"
 	"hone/coordinator/leader"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
-	"hone/gate/gatepool/audit"
 	"hone/loop"
 )
 

@@ -8,6 +8,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
@@ -16,7 +17,6 @@ import (
 	"hone/runner/project"
 	"hone/runner/project/history"
 	"hone/runner/userdata/photos"
-	"hone/spec"
 )
 
 // Design derives the documents of a run's campaigns and policies. It needs no server.

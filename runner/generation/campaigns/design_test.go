@@ -4,12 +4,12 @@ import (
 	"slices"
 	"testing"
 
+	"hone/api/spec"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
 	"hone/runner/project/history"
-	"hone/spec"
 )
 
 // newDesign returns the design of a project with a training script, and further keys in hone.yaml.

@@ -10,14 +10,14 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/api"
+	"hone/api/spec"
+	"hone/api/spec/specfile"
+	"hone/api/spec/usage"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/spec"
-	"hone/spec/specfile"
-	"hone/spec/usage"
 )
 
 // ownPrefix begins the names of the policies that a run submits itself.

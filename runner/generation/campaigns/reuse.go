@@ -8,13 +8,13 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/api"
+	"hone/api/spec/specfile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/spec/specfile"
 )
 
 // On a fleet, campaigns share samples if they have the same label in the key reuse. Each experiment begins with a

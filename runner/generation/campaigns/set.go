@@ -9,7 +9,10 @@ import (
 	"strings"
 	"sync"
 
+	"hone/analytics/verdicts"
 	"hone/api"
+	"hone/api/spec"
+	"hone/api/spec/specfile"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
@@ -20,9 +23,6 @@ import (
 	"hone/runner/project/history"
 	"hone/runner/userdata/photos"
 	"hone/server/experiments"
-	"hone/spec"
-	"hone/spec/specfile"
-	"hone/verdicts"
 )
 
 // author is the name under which a run changes things on the server. A secure server records the token's name instead.

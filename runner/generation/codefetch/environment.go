@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"hone/api/code"
+	"hone/gpuworker/program/child"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/internal/wait"
-	"hone/program/child"
 	"hone/runner/project"
 )
 

@@ -17,12 +17,12 @@ import (
 	"hone/api/code"
 	"hone/gpuworker/adapter"
 	"hone/gpuworker/assetcache"
+	"hone/gpuworker/program"
+	"hone/gpuworker/program/child"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
-	"hone/program"
-	"hone/program/child"
 	"hone/runner/project"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"hone/api/code"
 	"hone/gpuworker/adapter"
+	"hone/gpuworker/program"
 	"hone/internal/humanize"
-	"hone/program"
 	"hone/runner/project"
 )
 

@@ -8,10 +8,10 @@ import (
 	"hone/api/code"
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
+	"hone/gpuworker/program/child"
+	"hone/gpuworker/program/isolation"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/program/child"
-	"hone/program/isolation"
 )
 
 // offer is a program under one name and version, which holds as long as its files are unchanged.

@@ -11,9 +11,9 @@ import (
 	"hone/api"
 	"hone/api/code"
 	"hone/gpuworker"
+	"hone/gpuworker/program"
 	"hone/internal/lists"
 	"hone/internal/wait"
-	"hone/program"
 	"hone/runner/project"
 )
 

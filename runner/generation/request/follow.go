@@ -9,13 +9,13 @@ import (
 
 	"hone/api"
 	"hone/api/code"
+	"hone/api/spec"
 	"hone/api/waitreason"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/runner/generation/codesend"
-	"hone/spec"
 )
 
 // Server is the part of [api.Client] that a Follower needs.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/loop"
-	"hone/spec"
 )
 
 // FetchSpace fetches a version of a space from the server; 0 is the latest.

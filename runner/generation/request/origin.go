@@ -8,16 +8,16 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/analytics/verdicts"
 	"hone/api"
+	"hone/api/spec"
+	"hone/api/spec/spelling"
+	"hone/api/spec/usage"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
 	spaces "hone/loop/space"
-	"hone/spec"
-	"hone/spec/spelling"
-	"hone/spec/usage"
-	"hone/verdicts"
 )
 
 // Origin is the campaign whose distribution a request repeats: usually the arm that has won an experiment.

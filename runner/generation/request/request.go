@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"maps"
 
+	"hone/api/spec"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	spaces "hone/loop/space"
-	"hone/spec"
 )
 
 // This file turns a request for samples into a campaign document. A plain request lists its slices and counts under

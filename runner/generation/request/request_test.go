@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"hone/api/spec"
 	"hone/loop"
 	loopspace "hone/loop/space"
-	"hone/spec"
 )
 
 func lab(t *testing.T) *loop.Space {

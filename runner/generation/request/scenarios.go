@@ -10,12 +10,12 @@ import (
 	"regexp"
 	"strings"
 
+	"hone/api/spec"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/usertext"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/spec"
 )
 
 // columnar matches the start of column-oriented JSON, as pandas writes it: {"light": {"0": "low", ... It captures the

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/dataio/labelling"
+	"hone/dataset/files/labelling"
 )
 
 // Table returns a CSV file for a spreadsheet. Every cell that is not empty is quoted, because a spreadsheet may split at

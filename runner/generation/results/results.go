@@ -12,7 +12,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"hone/api"
-	"hone/report"
+	"hone/server/report"
 )
 
 // SaveSpace writes a campaign's fitted space into dir, and returns its path, or "" if no round is tilted.

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"testing"
 
+	"hone/api/spec"
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/runner/project/foldertest"
-	"hone/spec"
 )
 
 // generateBlocks asks a cache for the first samples of a campaign with blocks of four, and returns those that it generates.

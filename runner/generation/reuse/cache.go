@@ -8,10 +8,10 @@ import (
 	"os"
 
 	"hone/api"
+	"hone/gpuworker/program/child"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/program/child"
 	"hone/runner/project"
 )
 

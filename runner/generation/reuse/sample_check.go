@@ -13,15 +13,15 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/dataset/media/callfiles"
 	"hone/gpuworker/assetcache"
+	"hone/gpuworker/program"
+	"hone/gpuworker/program/child"
+	"hone/gpuworker/program/decline"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/callfiles"
-	"hone/program"
-	"hone/program/child"
-	"hone/program/decline"
 	"hone/runner/project"
 )
 

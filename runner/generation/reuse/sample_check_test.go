@@ -8,16 +8,16 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hone/api/spec"
+	"hone/dataset/media/callfiles"
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
+	"hone/gpuworker/program"
+	"hone/gpuworker/program/child"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/callfiles"
-	"hone/program"
-	"hone/program/child"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
-	"hone/spec"
 )
 
 // call is what a fakeGenerator knows when it makes a sample.

@@ -16,13 +16,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hone/dataset/media/callfiles"
 	"hone/gpuworker"
+	"hone/gpuworker/program/child"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
 	loopsample "hone/loop/sample"
-	"hone/media/callfiles"
-	"hone/program/child"
 	"hone/runner/project"
 )
 

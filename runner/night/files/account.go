@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/dataio/importing"
+	"hone/dataset/files/importing"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 )

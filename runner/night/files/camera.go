@@ -13,17 +13,17 @@ import (
 	"time"
 	"unicode"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
-	"hone/dataio/importing"
-	"hone/dataio/importing/folder"
+	"hone/dataset/files/importing"
+	"hone/dataset/files/importing/folder"
+	"hone/dataset/media/imagefile"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/imagefile"
 	"hone/runner/project"
-	"hone/verdicts/promotion"
 )
 
 const (

@@ -24,7 +24,7 @@ type Classes struct {
 	Predict  string   `json:",omitempty"`
 }
 
-// Findings is the stored form of [hone/dataio/predictions.Findings], whose package is slow to link.
+// Findings is the stored form of [hone/dataset/files/predictions.Findings], whose package is slow to link.
 type Findings struct {
 	HasClasses        bool           `json:",omitempty"`
 	AreScoresByClass  bool           `json:",omitempty"`

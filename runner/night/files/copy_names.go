@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"hone/api/queuename"
-	"hone/dataio/importing/folder"
+	"hone/dataset/files/importing/folder"
+	"hone/dataset/media/imagefile"
 	"hone/internal/filetree"
-	"hone/media/imagefile"
 	"hone/runner/night/plan"
 	"hone/runner/project"
 )

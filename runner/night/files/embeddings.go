@@ -14,8 +14,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/gpuworker/program/pythonpackage"
 	"hone/internal/filetree"
-	"hone/program/pythonpackage"
 	"hone/runner/project"
 )
 

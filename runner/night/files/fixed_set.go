@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/dataio/groundtruth"
-	"hone/dataio/realdata"
+	"hone/dataset/files/groundtruth"
+	"hone/dataset/files/realdata"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 )

@@ -19,16 +19,16 @@ import (
 
 	"hone/api"
 	"hone/api/queuename"
-	"hone/dataio/importing"
+	"hone/api/spec/usage"
+	"hone/dataset/files/importing"
+	"hone/dataset/media/imagefile"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/imagefile"
 	"hone/runner/generation/request"
 	"hone/runner/night/plan"
 	"hone/runner/project"
-	"hone/spec/usage"
 )
 
 // Rows returns the samples of NAME@VERSION that have not been erased. The dataset "" has none.

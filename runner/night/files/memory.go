@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/renameio/v2"
 
-	"hone/dataio/importing/folder"
+	"hone/dataset/files/importing/folder"
 	"hone/internal/filetree"
 )
 

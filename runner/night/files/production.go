@@ -11,11 +11,11 @@ import (
 
 	"github.com/google/renameio/v2"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/runner/night/plan"
-	"hone/verdicts/promotion"
 )
 
 // This file has the link hone-results/production. A tool that follows links, such as scp -r, makes a folder of it.

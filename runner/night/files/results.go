@@ -7,12 +7,12 @@ import (
 	"regexp"
 	"slices"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/internal/private"
 	"hone/runner/project"
-	"hone/verdicts/promotion"
 )
 
 // The folders within [Results].

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
-	"hone/verdicts/promotion"
 )
 
 // This file notices that one of several sites has gone dark, which the figures of all photographs together would hide.

@@ -16,7 +16,7 @@ import (
 
 	"hone/api"
 	"hone/api/queuename"
-	"hone/dataio/importing"
+	"hone/dataset/files/importing"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/importing"
-	"hone/dataio/importing/folder"
+	"hone/dataset/files/importing"
+	"hone/dataset/files/importing/folder"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 )

@@ -1,9 +1,9 @@
 package plan
 
 import (
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
-	"hone/verdicts/promotion"
 )
 
 // This file weights people's answers. A classifier's are mostly for doubtful photographs, so they understate its accuracy

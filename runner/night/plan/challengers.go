@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
-	"hone/verdicts/promotion"
 )
 
 // This file compares production with two challengers, on answers that none of them has trained on: a predecessor, which

@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/detection"
 	"hone/internal/lists"
 	"hone/loop/evidence"
-	"hone/media/annotation"
-	"hone/media/detection"
 )
 
 func TestAModelThatSwapsSimilarClassesHasThemWrong(t *testing.T) {

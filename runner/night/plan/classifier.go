@@ -5,12 +5,12 @@ import (
 	"math"
 	"slices"
 
+	"hone/analytics/verdicts/losses"
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/statistics"
-	"hone/verdicts/losses"
-	"hone/verdicts/promotion"
 )
 
 const (

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/detection"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/media/annotation"
-	"hone/media/detection"
-	"hone/verdicts/promotion"
 )
 
 const (

@@ -14,7 +14,7 @@
 //   - challengers.go: the earlier models that the answers compare with production, and may put in its place
 //   - production.go: which model a person's action puts into production, and when it is deployed
 //
-// [hone/verdicts/promotion] replays the history, and has the final rule on a model. The server's alerts and pages share
+// [hone/analytics/verdicts/promotion] replays the history, and has the final rule on a model. The server's alerts and pages share
 // that package. [hone/runner/night/steps] reads the facts and acts on the decisions, and its tests simulate whole years.
 //
 // Derive a new fact from the history if you can. A counter in the [Terms] is stored half updated if a night fails.

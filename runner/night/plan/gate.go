@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/runner/project"
-	"hone/verdicts"
-	"hone/verdicts/promotion"
 )
 
 const (

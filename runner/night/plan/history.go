@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
-	"hone/verdicts/promotion"
 )
 
 // Author is the name under which a night changes its campaigns and production.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop/space"
-	"hone/verdicts/promotion"
 )
 
 // This file decides how many labels a night asks for, and for which photographs.

@@ -3,13 +3,13 @@ package plan
 import (
 	"slices"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/api/queuename"
+	"hone/dataset/media/detection"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/detection"
-	"hone/verdicts/promotion"
 )
 
 const (

@@ -3,8 +3,8 @@ package plan
 import (
 	"testing"
 
+	"hone/dataset/media/detection"
 	"hone/internal/lists"
-	"hone/media/detection"
 )
 
 func TestTheLogKeepsFaintBoxesOnlyWhereAnAnswerMayFollow(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"hone/api"
+	"hone/api/spec/usage"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/runner/project"
-	"hone/spec/usage"
 )
 
 // maxRounds is below the server's limit for a campaign.

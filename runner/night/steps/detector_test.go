@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/runner/night/plan"
 	"hone/tests/long"
-	"hone/verdicts/promotion"
 )
 
 func playDetector(t *testing.T, seed uint64, days []day) *world {

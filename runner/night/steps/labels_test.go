@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 	"hone/tests/long"
-	"hone/verdicts/promotion"
 )
 
 // steadyDays returns days with 50 photographs, whose models have the same rate of errors.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
+	"hone/analytics/verdicts"
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/runner/night/plan"
-	"hone/verdicts"
-	"hone/verdicts/promotion"
 )
 
 // This file trains tonight's model, measures it, and compares it with earlier ones.

@@ -7,19 +7,19 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
+	"hone/analytics/verdicts/losses"
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/detection"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/statistics"
-	"hone/media/annotation"
-	"hone/media/detection"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
-	"hone/verdicts"
-	"hone/verdicts/losses"
-	"hone/verdicts/promotion"
 )
 
 // This file has the world's models. A model is a rate of errors, and writes the numbers of its own classes.

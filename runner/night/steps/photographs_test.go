@@ -12,9 +12,9 @@ import (
 
 	"hone/api"
 	"hone/api/queuename"
+	"hone/dataset/media/annotation"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
 )

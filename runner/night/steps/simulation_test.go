@@ -8,12 +8,12 @@ import (
 	"slices"
 	"testing"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/night/plan"
 	"hone/tests/long"
-	"hone/verdicts/promotion"
 )
 
 // The world checks with each call that no model is measured on a photograph that it has trained on, that a model's

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/runner/night/plan"
-	"hone/verdicts"
 )
 
 // World is all that a night reads and changes. Every call may be repeated.

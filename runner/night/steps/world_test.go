@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/runner/night/plan"
 	"hone/runner/night/steps"
-	"hone/verdicts/promotion"
 )
 
 // This file has a world in memory: the server and the campaigns. photographs_test.go and models_test.go have its other

@@ -10,9 +10,9 @@ import (
 
 	"mvdan.cc/sh/v3/syntax"
 
+	"hone/gpuworker/program/edit"
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/lists"
-	"hone/program/edit"
-	"hone/program/placeholder"
 )
 
 // command is the user's command line.

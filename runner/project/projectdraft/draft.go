@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/spec"
+	"hone/dataset/media/annotation"
+	"hone/gpuworker/program/isolation"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/media/annotation"
-	"hone/program/isolation"
 	"hone/runner/console"
-	"hone/spec"
 )
 
 // Options configure [New]. All are required.

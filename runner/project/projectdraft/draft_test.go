@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/rescue"
-	"hone/program/placeholder"
 	"hone/runner/project"
 	"hone/tests/long"
 )

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/export"
-	"hone/dataio/records"
+	"hone/dataset/files/export"
+	"hone/dataset/files/records"
+	"hone/dataset/media/annotation"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
 )
 
 // This file compares the samples of calls, to tell what a factor does to their labels and to their content.

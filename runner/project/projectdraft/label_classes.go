@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/dataio/importing/folder"
+	"hone/dataset/files/importing/folder"
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/lists"
-	"hone/program/placeholder"
 )
 
 var (

@@ -13,14 +13,14 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/importing/folder"
-	"hone/dataio/recordfile"
-	"hone/dataio/records"
+	"hone/dataset/files/importing/folder"
+	"hone/dataset/files/recordfile"
+	"hone/dataset/files/records"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/imagefile"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/media/annotation"
-	"hone/media/imagefile"
 )
 
 // labelGuess says how to read a generator's labels.

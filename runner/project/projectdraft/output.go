@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/importing/folder"
+	"hone/dataset/files/importing/folder"
+	"hone/dataset/media/imagefile"
 	"hone/internal/filetree"
 	"hone/internal/lists"
-	"hone/media/imagefile"
 )
 
 // delivery is a way to get the generator's files into {dir}.

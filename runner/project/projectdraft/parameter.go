@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/gpuworker/program/edit"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/program/edit"
 )
 
 // parameter is a value that Hone can set: by an edit of a file or, if file is empty, on the command line.

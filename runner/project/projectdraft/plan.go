@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/program/placeholder"
 )
 
 // setting gives a parameter a value, or the elements of a list. Values may have placeholders.

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"time"
 
+	"hone/dataset/media/annotation"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/media/annotation"
 )
 
 // interval includes both ends.

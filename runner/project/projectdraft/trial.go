@@ -13,13 +13,13 @@ import (
 	"strings"
 	"time"
 
+	"hone/gpuworker/program"
+	"hone/gpuworker/program/isolation"
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/rescue"
 	"hone/loop"
-	"hone/program"
-	"hone/program/isolation"
-	"hone/program/placeholder"
 )
 
 // request describes a call.

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"hone/api"
-	"hone/dataio/groundtruth"
+	"hone/dataset/files/groundtruth"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/aggregate"

@@ -16,14 +16,14 @@ import (
 	"unicode/utf8"
 
 	"hone/api"
-	imagefolder "hone/dataio/importing/folder"
+	"hone/api/spec/usage"
+	imagefolder "hone/dataset/files/importing/folder"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/imagefile"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
-	"hone/media/imagefile"
-	"hone/spec/usage"
 )
 
 // contents maps the fingerprints of examples to their names.

@@ -7,10 +7,10 @@ import (
 	"os"
 	"sync"
 
+	"hone/dataset/media/quality/neighbours"
 	"hone/internal/cachefile"
 	"hone/internal/filetree"
 	"hone/loop"
-	"hone/media/quality/neighbours"
 	"hone/server/buildinfo"
 )
 

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"strings"
 
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/space"

@@ -7,10 +7,10 @@ import (
 	"os"
 	"slices"
 
+	"hone/dataset/media/imagefile"
+	"hone/dataset/media/quality/neighbours"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/imagefile"
-	"hone/media/quality/neighbours"
 	"hone/runner/project"
 )
 

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/export"
+	"hone/dataset/files/export"
+	"hone/dataset/media/annotation"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
 )
 
 // A generator that starts its list again in each call, or that has a fixed seed, gives every block the same labels.

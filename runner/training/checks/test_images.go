@@ -9,8 +9,8 @@ import (
 	"regexp"
 	"sync"
 
-	"hone/dataio/groundtruth"
-	"hone/dataio/realdata"
+	"hone/dataset/files/groundtruth"
+	"hone/dataset/files/realdata"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/tablefile"
+	"hone/dataset/files/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"sync"
 
-	"hone/dataio/export"
-	"hone/dataio/labelled"
+	"hone/dataset/files/export"
+	"hone/dataset/files/labelled"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/project"

@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/api/spec/usage"
 	"hone/internal/lists"
 	"hone/runner/project"
-	"hone/spec/usage"
 )
 
 // This file keeps a script's finished trainings when the user corrects how their results are read.

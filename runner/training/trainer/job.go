@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/renameio/v2"
 
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/wait"
-	"hone/program/placeholder"
 	"hone/runner/project"
 )
 

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hone/dataio/export"
+	"hone/dataset/files/export"
+	"hone/gpuworker/program/placeholder"
 	"hone/internal/mirror"
-	"hone/program/placeholder"
 	"hone/runner/project"
 )
 

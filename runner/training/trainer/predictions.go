@@ -5,8 +5,8 @@ import (
 	"os"
 
 	"hone/api"
-	"hone/dataio/evalfile"
-	"hone/dataio/export"
+	"hone/dataset/files/evalfile"
+	"hone/dataset/files/export"
 	"hone/internal/humanize"
 	"hone/loop/space"
 )

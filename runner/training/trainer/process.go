@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
-	"hone/dataio/labelstudio"
+	"hone/dataset/files/labelstudio"
+	"hone/gpuworker/program/child"
 	"hone/internal/activity"
 	"hone/internal/humanize"
-	"hone/program/child"
 )
 
 // supervisor runs the command line $1 beside a watchdog, which kills the process group when descriptor 3 closes: after

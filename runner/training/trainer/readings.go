@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"hone/dataio/evalfile"
+	"hone/dataset/files/evalfile"
 	"hone/internal/humanize"
 )
 

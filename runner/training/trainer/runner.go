@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/dataio/export"
-	"hone/dataio/labelled"
-	"hone/program/placeholder"
+	"hone/dataset/files/export"
+	"hone/dataset/files/labelled"
+	"hone/gpuworker/program/placeholder"
 	"hone/runner/project"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"

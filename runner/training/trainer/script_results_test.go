@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/dataio/export"
+	"hone/dataset/files/export"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
 )

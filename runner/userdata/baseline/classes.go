@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
-	"hone/dataio/export"
+	"hone/dataset/files/export"
+	"hone/dataset/media/annotation"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
 	loopspace "hone/loop/space"
-	"hone/media/annotation"
 )
 
 // Exports number the classes by their names, so equal names give equal numbers in all arms.

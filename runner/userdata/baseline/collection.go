@@ -9,8 +9,8 @@ import (
 	"reflect"
 	"slices"
 
-	"hone/dataio/importing"
-	"hone/dataio/labelled"
+	"hone/dataset/files/importing"
+	"hone/dataset/files/labelled"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"

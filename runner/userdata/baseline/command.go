@@ -8,10 +8,10 @@ import (
 	"maps"
 	"time"
 
+	"hone/gpuworker/program"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/program"
 )
 
 const (

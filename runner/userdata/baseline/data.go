@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/dataio/importing"
-	"hone/dataio/labelled"
+	"hone/dataset/files/importing"
+	"hone/dataset/files/labelled"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"

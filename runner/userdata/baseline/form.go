@@ -9,15 +9,15 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/dataio/export"
-	"hone/dataio/labelled"
-	"hone/dataio/records"
-	"hone/dataio/trainingdata"
+	"hone/dataset/files/export"
+	"hone/dataset/files/labelled"
+	"hone/dataset/files/records"
+	"hone/dataset/files/trainingdata"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/callfiles"
+	"hone/dataset/media/imageconvert"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
-	"hone/media/callfiles"
-	"hone/media/imageconvert"
 	"hone/runner/project"
 )
 

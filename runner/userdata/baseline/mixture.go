@@ -7,7 +7,8 @@ import (
 	"slices"
 
 	"hone/api"
-	"hone/dataio/trainingdata"
+	"hone/api/spec/usage"
+	"hone/dataset/files/trainingdata"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -15,7 +16,6 @@ import (
 	"hone/loop/arms"
 	"hone/loop/space"
 	"hone/runner/generation/campaigns"
-	"hone/spec/usage"
 )
 
 // row is a sample of a dataset version.

@@ -13,14 +13,14 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/dataio/importing"
+	"hone/api/spec/usage"
+	"hone/dataset/files/importing"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
 	loopsample "hone/loop/sample"
-	"hone/spec/usage"
 )
 
 // This file repeats an arm's mixture at another size, for hone make --from.

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/dataio/erased"
-	"hone/dataio/recordfile"
+	"hone/dataset/files/erased"
+	"hone/dataset/files/recordfile"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"

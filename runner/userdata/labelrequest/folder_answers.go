@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/dataio/labelled"
+	"hone/dataset/files/labelled"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"

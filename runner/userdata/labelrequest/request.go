@@ -18,8 +18,8 @@ import (
 	"github.com/google/renameio/v2"
 
 	"hone/api"
-	"hone/dataio/groundtruth"
-	"hone/dataio/labelled"
+	"hone/dataset/files/groundtruth"
+	"hone/dataset/files/labelled"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"

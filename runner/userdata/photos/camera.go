@@ -8,18 +8,18 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/gate"
+	"hone/api/spec"
+	"hone/coordinator/gate"
+	"hone/dataset/media/camera"
+	"hone/dataset/media/camerafit"
+	"hone/dataset/media/description"
+	"hone/dataset/media/quality/neighbours"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/media/camera"
-	"hone/media/camerafit"
-	"hone/media/description"
-	"hone/media/quality/neighbours"
-	"hone/report"
 	"hone/runner/generation/request"
-	"hone/spec"
+	"hone/server/report"
 )
 
 // The camera is fitted on a tenth as many renders as there are samples, within these limits.

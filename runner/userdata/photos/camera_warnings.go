@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"hone/api"
+	"hone/api/spec/usage"
+	"hone/dataset/media/camera"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/media/camera"
-	"hone/report"
 	"hone/runner/generation/request"
-	"hone/spec/usage"
+	"hone/server/report"
 )
 
 // CameraWarnings inspects some samples of a dataset, and says where the camera of their space may have made labels

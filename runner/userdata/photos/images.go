@@ -11,17 +11,17 @@ import (
 	"sync"
 
 	"hone/api"
-	"hone/dataio/importing"
-	"hone/dataio/importing/folder"
-	"hone/gate"
+	"hone/coordinator/gate"
+	"hone/dataset/files/importing"
+	"hone/dataset/files/importing/folder"
+	"hone/dataset/media/imagefile"
+	"hone/dataset/media/quality/neighbours"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/sample"
-	"hone/media/imagefile"
-	"hone/media/quality/neighbours"
 	"hone/runner/userdata/erased"
 )
 

@@ -3,12 +3,12 @@ package photos
 import (
 	"context"
 
-	"hone/dataio/importing"
-	"hone/dataio/realdata"
+	"hone/dataset/files/importing"
+	"hone/dataset/files/realdata"
+	"hone/dataset/media/quality/objects"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/loop/evidence"
-	"hone/media/quality/objects"
 )
 
 // Objects are labelled photographs whose objects can steer. The zero value stands for none.

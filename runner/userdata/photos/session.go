@@ -2,8 +2,8 @@ package photos
 
 import (
 	"hone/api"
-	"hone/dataio/importing"
-	"hone/dataio/importing/folder"
+	"hone/dataset/files/importing"
+	"hone/dataset/files/importing/folder"
 )
 
 // Terminal shows the progress of long steps to the user.

@@ -13,16 +13,16 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hone/dataio/importing/folder"
-	"hone/dataio/labelled"
-	"hone/dataio/realdata"
+	"hone/dataset/files/importing/folder"
+	"hone/dataset/files/labelled"
+	"hone/dataset/files/realdata"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/imagefile"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
-	"hone/media/imagefile"
-	"hone/report"
 	"hone/runner/project"
+	"hone/server/report"
 )
 
 const imagesPerSet = 8

@@ -6,7 +6,7 @@ import (
 
 	"hone/api"
 	"hone/api/testset"
-	"hone/dataio/importing"
+	"hone/dataset/files/importing"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"hone/dataset/media/description"
 	"hone/loop"
-	"hone/media/description"
 )
 
 func TestAnotherProcessMeasuresOnlyNewAndErasedVersionsC35(t *testing.T) {

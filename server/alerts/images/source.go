@@ -10,11 +10,11 @@ import (
 
 	"hone/api/testset"
 	"hone/coordinator/state"
+	"hone/dataset/media/description"
+	"hone/dataset/media/quality/neighbours"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/monitoring"
-	"hone/media/description"
-	"hone/media/quality/neighbours"
 	"hone/server/alerts"
 )
 

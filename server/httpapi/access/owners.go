@@ -13,6 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
@@ -20,7 +21,6 @@ import (
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // An owner is a name, such as a team's, that resources belong to. A token that lists owners may change only their

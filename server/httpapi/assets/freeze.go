@@ -7,13 +7,13 @@ import (
 	"io"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/internal/license"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // An asset is an imported file that a generator uses as an input. A space may draw assets with SQL queries on the

@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
-	"hone/report"
 	"hone/server/httpapi/campaigns"
 	"hone/server/httpapi/route"
-	"hone/verdicts"
+	"hone/server/report"
 )
 
 // maxChoices bounds the lists of controls and exams.

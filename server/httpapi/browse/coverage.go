@@ -10,8 +10,8 @@ import (
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/report"
 	"hone/server/httpapi/route"
+	"hone/server/report"
 )
 
 type coverageRequest struct {

@@ -15,17 +15,17 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/dataset/media/mediafile"
+	"hone/dataset/media/mediareader"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/lru"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/mediafile"
-	"hone/media/mediareader"
-	"hone/report"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
+	"hone/server/report"
 )
 
 const (

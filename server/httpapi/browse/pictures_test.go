@@ -3,7 +3,7 @@ package browse
 import (
 	"testing"
 
-	"hone/report"
+	"hone/server/report"
 )
 
 func TestThumbnailsStayWithinTheirMemory(t *testing.T) {

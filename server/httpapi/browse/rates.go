@@ -10,8 +10,8 @@ import (
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/report"
 	"hone/server/httpapi/route"
+	"hone/server/report"
 )
 
 const (

@@ -10,15 +10,15 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	loopspace "hone/loop/space"
-	"hone/report"
 	"hone/server/httpapi/route"
+	"hone/server/report"
 	"hone/server/resultcache"
-	"hone/spec"
 )
 
 // routes is the receiver of the package's handlers.

@@ -13,8 +13,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/report"
 	"hone/server/httpapi/route"
+	"hone/server/report"
 )
 
 type listRequest struct {

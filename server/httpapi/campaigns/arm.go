@@ -3,10 +3,10 @@ package campaigns
 import (
 	"fmt"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/loop"
 	"hone/loop/evidence"
-	"hone/verdicts"
 )
 
 // armTotals accumulates the results of a component or of a whole arm. A round with a canary has two arms: the part

@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/budget"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
@@ -23,7 +24,6 @@ import (
 	loopspace "hone/loop/space"
 	"hone/server/httpapi/assets"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // campaignExample is the document that the page at /docs shows.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
-	"hone/verdicts"
 )
 
 // learningCurves holds one learning curve per slice: how often the successive sealed versions of a model line failed on

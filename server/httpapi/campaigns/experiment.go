@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
@@ -15,7 +16,6 @@ import (
 	"hone/loop/space"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
-	"hone/verdicts"
 )
 
 type experimentRequest struct {

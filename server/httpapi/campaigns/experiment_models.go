@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
+	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/space"
-	"hone/verdicts"
 )
 
 // armModel is an arm's newest sealed model version. An arm is one of an experiment's campaigns, and a version is sealed

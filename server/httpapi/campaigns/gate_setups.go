@@ -8,15 +8,15 @@ import (
 	"slices"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/dataset/media/mediafile"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/mediafile"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // A gate's setup consists of its parameters and its references: the datasets that the parameters name, such as real

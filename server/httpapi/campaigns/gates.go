@@ -9,9 +9,9 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/dataset/media/mediafile"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/mediafile"
 	"hone/server/httpapi/route"
 )
 

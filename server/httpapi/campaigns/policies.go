@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -16,7 +17,6 @@ import (
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // policyExample is the document that the page at /docs shows.

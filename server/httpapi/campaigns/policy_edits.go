@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop/space"
-	"hone/spec"
 )
 
 // editPolicy stores the policy version that edit derives from the latest one, and returns the diff.

@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // A promotion or a rollback stores a version, and switches the campaigns that follow the policy in the same command

@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // A new campaign gets the latest version of the policy that it names. So a built-in policy, which all teams share, never

@@ -8,6 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
@@ -17,7 +18,6 @@ import (
 	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/server/photographs"
-	"hone/spec"
 )
 
 type showRoundRequest struct {

@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
@@ -22,7 +23,6 @@ import (
 	"hone/loop/evidence"
 	"hone/loop/space"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // A simulation is a what-if analysis that decides rounds without opening them. Only one runs at a time, which

@@ -9,12 +9,12 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // If extra samples do not help a slice, a campaign damps it: it multiplies the slice's boost by Damping.

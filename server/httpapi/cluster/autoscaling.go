@@ -8,13 +8,13 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // machinesRequest is a request for an autoscaling recommendation.

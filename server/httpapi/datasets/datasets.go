@@ -8,6 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
@@ -15,7 +16,6 @@ import (
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // DatasetPath is the part of a request that names a dataset version. Huma reads only exported embedded types.

@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec/specfile"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
@@ -16,7 +17,6 @@ import (
 	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/server/httpapi/route"
-	"hone/spec/specfile"
 )
 
 // This file gives a worker the samples of its unit that other campaigns, the sources, already have (C43).

@@ -7,10 +7,10 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/dataset/media/callfiles"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/callfiles"
 )
 
 // A generator's call may write files for all its samples, such as a table with a row for each. The samples carry those

@@ -12,12 +12,12 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/imagefile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
-	"hone/media/annotation"
-	"hone/media/imagefile"
 )
 
 // A sample's digest covers all its members with their names, so two imports of one image may have different digests:

@@ -13,11 +13,11 @@ import (
 	"hone/api/testset"
 	"hone/coordinator/deletionlog"
 	"hone/coordinator/state"
+	"hone/dataset/media/annotation"
+	"hone/dataset/media/imagefile"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/media/annotation"
-	"hone/media/imagefile"
 )
 
 // An imported example is still in its owner's folder after an erasure. Its fingerprint keeps imports and runs from using it.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"hone/coordinator/state"
+	"hone/dataset/media/annotation"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/annotation"
 )
 
 // The members in which a sample of a dataset of answers has its label. Each has answerFile. The other two repeat a

@@ -10,7 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
-	"hone/report"
+	"hone/server/report"
 )
 
 // listing is a request or a queue, from which a page of examples is selected.

@@ -11,13 +11,13 @@ import (
 
 	"hone/api"
 	"hone/api/queuename"
+	"hone/api/spec"
+	"hone/api/spec/period"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
-	"hone/spec"
-	"hone/spec/period"
 )
 
 // defaultLifetime lets someone who labels once a week see every request.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/api/queuename"
 	"hone/coordinator/state"
@@ -17,10 +18,9 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/report/describe"
 	"hone/server/history"
 	"hone/server/httpapi/route"
-	"hone/verdicts/promotion"
+	"hone/server/report/describe"
 )
 
 // routes is the receiver of the package's handlers.

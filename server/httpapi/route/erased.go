@@ -9,7 +9,7 @@ import (
 	"hone/api"
 	"hone/coordinator/deletionlog"
 	"hone/coordinator/state"
-	"hone/dataio/erased"
+	"hone/dataset/files/erased"
 	"hone/internal/lists"
 )
 

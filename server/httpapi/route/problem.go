@@ -8,12 +8,12 @@ import (
 	"net/http"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/replica"
 	"hone/internal/fulldisk"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/spec"
 )
 
 // Problem converts an error to a problem document. The errors in a document are listed individually, each with its

@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // A camera's space has the owner and the privacy of its base (C39). The state enforces both from the moment at which

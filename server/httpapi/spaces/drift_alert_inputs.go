@@ -11,8 +11,8 @@ import (
 	"hone/loop"
 	"hone/loop/monitoring"
 	"hone/loop/space"
-	"hone/report/describe"
 	"hone/server/httpapi/route"
+	"hone/server/report/describe"
 )
 
 // readObservations returns nil if the space has no recent observations, or is too complex for the tests.

@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/loop/spacechange"
 	"hone/server/httpapi/assets"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // putSpaceRequest is a request to store a space's document.

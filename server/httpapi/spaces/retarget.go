@@ -8,14 +8,14 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	loopspace "hone/loop/space"
-	"hone/report/describe"
 	"hone/server/httpapi/route"
-	"hone/spec"
+	"hone/server/report/describe"
 )
 
 func (c *routes) registerRetarget(to huma.API) {

@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"hone/api"
+	"hone/api/spec"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // rollbackSpace stores an earlier version's document as the next version.
