@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/state"
+	"hone/coordinator/upkeep"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/tests/coordinatortest"
@@ -55,7 +56,7 @@ func (w *world) missing() (gone []string) {
 
 func (w *world) collect() api.Collected {
 	w.T.Helper()
-	out, err := w.Coord.CollectGarbage(w.T.Context(), api.Collect{}, func(int64, int64) {})
+	out, err := w.Coord.Upkeep().CollectGarbage(w.T.Context(), api.Collect{}, func(int64, int64) {})
 	if err != nil {
 		w.T.Errorf("collect: %v", err)
 	}
@@ -71,7 +72,7 @@ func (w *world) objects() int {
 // litter puts an object of each kind that nothing will reference.
 func (w *world) litter() {
 	w.T.Helper()
-	for _, kind := range coordinator.Collected {
+	for _, kind := range upkeep.ObjectKinds {
 		if _, err := w.Lake.Put(kind, w.Node.Epoch(), 1, []byte("litter of "+kind)); err != nil {
 			w.T.Fatal(err)
 		}

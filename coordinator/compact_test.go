@@ -9,6 +9,7 @@ import (
 
 	"hone/coordinator"
 	"hone/coordinator/state"
+	"hone/coordinator/upkeep"
 	"hone/loop"
 	"hone/tests/coordinatortest"
 )
@@ -39,7 +40,7 @@ func TestCompaction(t *testing.T) {
 			return rows
 		}
 		rows := sorted()
-		w.Pass(coordinator.CompactEvery)
+		w.Pass(upkeep.CompactEvery)
 		if got := len(w.parts()); before != 10 || got != 4 || !slices.Equal(sorted(), rows) {
 			t.Errorf("%d parts became %d, and the rows are as before: %v", before, got, slices.Equal(sorted(), rows))
 		}
@@ -55,7 +56,7 @@ func TestCompaction(t *testing.T) {
 		if r := w.round("c", 1); r.State != "published" {
 			t.Errorf("%+v", r)
 		}
-		deleted := w.collect().Kinds[slices.Index(coordinator.Collected[:], "parts")].Objects
+		deleted := w.collect().Kinds[slices.Index(upkeep.ObjectKinds[:], "parts")].Objects
 		if gone := w.missing(); deleted != 8 || len(gone) > 0 {
 			t.Errorf("%d parts collected, missing %v", deleted, gone)
 		}
@@ -88,7 +89,7 @@ func TestRevokedStaysPublished(t *testing.T) {
 		}
 
 		w.Work(s, "ann")
-		w.Pass(3 * coordinator.CompactEvery)
+		w.Pass(3 * upkeep.CompactEvery)
 		w.collect()
 
 		for _, p := range w.parts() {
@@ -124,7 +125,7 @@ func TestCompactionRacesWithRevoke(t *testing.T) {
 		}
 
 		w.Work(s, "ann")
-		w.Pass(3 * coordinator.CompactEvery)
+		w.Pass(3 * upkeep.CompactEvery)
 		if parts := w.parts(); len(parts) != 1 || parts[0].Part.Object.Rows != 39 || times != 2 {
 			t.Errorf("%d parts of %d rows after %d merges", len(parts), parts[0].Part.Object.Rows, times)
 		}
@@ -147,7 +148,7 @@ func TestCompactionOfUnlikeParts(t *testing.T) {
 			w.Post("net", "v1", fmt.Sprint("key", i), 2)
 		}
 
-		w.Pass(5 * coordinator.CompactEvery)
+		w.Pass(5 * upkeep.CompactEvery)
 		if asked != 3 {
 			t.Errorf("asked %d times", asked)
 		}
@@ -171,7 +172,7 @@ func TestCompactionAroundALostPart(t *testing.T) {
 		delete(w.Lake.Bytes, lost)
 		w.Lake.Mu.Unlock()
 
-		w.Pass(5 * coordinator.CompactEvery)
+		w.Pass(5 * upkeep.CompactEvery)
 		var rows []int64
 		for _, p := range w.parts() {
 			rows = append(rows, p.Part.Object.Rows)

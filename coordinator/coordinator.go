@@ -4,19 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"iter"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/singleflight"
 	"hone/coordinator/operations"
-
+	"hone/coordinator/publishing"
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
-	"hone/coordinator/state"
+	"hone/coordinator/upkeep"
 	"hone/dataset/media/description"
 	"hone/internal/evalset"
 	"hone/loop"
@@ -26,49 +24,27 @@ import (
 
 // Gates judges deliveries. Package gate's Stage implements it.
 type Gates interface {
+	publishing.Packer
 	// Judge returns one Judged per delivery, in order. lookup returns a round's definition and the names of the gates
 	// that its samples must pass. An error means that the stage itself failed and nothing was judged.
 	Judge(ctx context.Context, lookup func(campaign string, round int) (*loop.Definition, []string, error),
 		epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error)
 	// Members lists all gates, each with the members (files of a sample) without which it rejects a sample.
 	Members() map[string][]string
-	// Import rehashes and packs staged samples that Hone did not generate. It leaves out the omitted indices, and numbers
-	// the other samples from first.
-	Import(ctx context.Context, epoch uint64, d loop.Delivery, omitted map[uint64]bool, first uint64) (loop.Judged, error)
 }
 
 // PartWriter writes the objects that must be durable before they are proposed (C17). Package lake implements it.
 type PartWriter interface {
-	WriteSamples(ctx context.Context, epoch uint64, space *loop.Space, rows []loop.SampleRow) (loop.Object, error)
+	publishing.Writer
 	WriteVerdicts(ctx context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow) (loop.Object, error)
 	PutEvidence(ctx context.Context, epoch uint64, lines int64, encoded []byte) (loop.Object, error)
-	// WriteManifest writes a manifest and the address object beside it (C26).
-	WriteManifest(ctx context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, err error)
-}
-
-// DeltaWriter is an optional extension of [PartWriter]. Package lake implements it.
-type DeltaWriter interface {
-	// WriteDelta is like WriteManifest, but copies rows from the two objects with the given keys; samples yields only
-	// the other rows. It stores nothing if those objects cannot be opened. The manifest has no digest or size.
-	WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, copies []state.Copied, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, stored bool, err error)
-	// HashManifest returns the manifest with its digest and size, unless it or the address object is damaged.
-	HashManifest(ctx context.Context, manifest loop.Object, addresses string) (_ loop.Object, isIntact bool, _ error)
-}
-
-// Staging holds the bytes that workers upload for the gates (C19). Package lake implements it.
-type Staging interface {
-	OpenStaged(ctx context.Context, worker, unitID, name string) (io.ReadCloser, int64, error)
-	Sweep(ctx context.Context, worker, unitID string) error
-	StagedUnits(ctx context.Context, worker string) ([]loop.Unit, error)
 }
 
 // View answers queries over state and lake. Package analytics implements it.
 type View interface {
+	publishing.View
 	// Evidence waits for q.AtLeast, and returns the evidence and the sequence at which it was read.
 	Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, uint64, error)
-	// Committed yields samples in the order of (round, component, index).
-	// If indices are given, it may omit the samples with other indices.
-	Committed(ctx context.Context, s loop.Selection, indices ...uint64) iter.Seq2[loop.CommittedSample, error]
 	// Fingerprints yields the fingerprints of committed samples, in the order that the query defines.
 	Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error]
 	// SamplesByName finds the rows of a campaign's committed samples.
@@ -100,30 +76,12 @@ type Observations interface {
 
 // Options configure a coordinator.
 type Options struct {
-	Node    *replica.Node
-	Gates   Gates
-	Parts   PartWriter
-	Staging Staging
-	// Uploads may be nil: then workers upload only through the leader.
-	Uploads Uploads
-	// Collection is used for garbage collection, and Merger for compaction. Without a Merger, parts are not compacted.
-	Collection Collection
-	Merger     Merger
-	View       View
-	// Marks stores the marks by which a leader notices that a copy of its data directory writes to the same lake. It
-	// may be nil, and needs Snapshots.
-	Marks Marks
-	// Snapshots may be nil: then Maintenance takes no snapshots.
-	Snapshots Snapshots
-	// SavedSnapshots has the copies of downloaded snapshots. It may be nil: then the lake keeps nothing for them.
-	SavedSnapshots Snapshots
-	Maintenance    Maintenance
-	// OnMaintenance, if set, is called after garbage collection and after a snapshot.
-	OnMaintenance func()
-	// Misses, if set, returns the number of reads that have not found their pack. A change hastens the lake's check.
-	Misses func() uint64
-	// ReleaseSpace, if set, is called before garbage collection, which must write to a disk that may be full.
-	ReleaseSpace func()
+	upkeep.Options
+
+	Node  *replica.Node
+	Gates Gates
+	Parts PartWriter
+	View  View
 	// GateRows is required if Gates is [PooledGates].
 	GateRows GateRows
 	// Auditor may be nil: then no version is audited. Packs is required with it.
@@ -152,11 +110,7 @@ type Options struct {
 	ReconnectWindow time.Duration
 	// StagingLimit bounds the bytes of a campaign's staged and leased samples. Default: leader.DefaultStagingLimit.
 	StagingLimit int64
-	// MergeParts is how many small parts of a kind and space are merged into one.
-	// Default 16.
-	MergeParts int
-	// DigestRows is the largest number of copied rows with which a campaign's version gets the digest of its manifest
-	// when it is published, and not on request (C26). Default 131,072.
+	// DigestRows is [publishing.Options].DigestRows.
 	DigestRows int64
 	// Linger is how long a delivery waits to be batched with others: into a pack before the gates, and into a part and
 	// a log entry after them. Default 25 ms.
@@ -170,20 +124,13 @@ type Coordinator struct {
 	node    *replica.Node
 	log     *slog.Logger
 
-	// importSlot is a semaphore that allows one import at a time. This bounds memory, and versions are sequential
-	// anyway.
-	importSlot chan struct{}
+	keeper    *upkeep.Keeper
+	publisher *publishing.Publisher
+
 	// finishRankSlot is held while a rank's launch is chosen and recorded: see finishRank.
 	finishRankSlot chan struct{}
-	// snapshotMu is held from the moment a snapshot of the state is taken until it is in the lake (C38).
-	snapshotMu sync.Mutex
 	// sessionCounter numbers sessions uniquely across terms.
 	sessionCounter atomic.Uint64
-	// hashing computes the digests of manifests, by key. damagedManifests has the campaigns for which that has failed.
-	hashing          singleflight.Group
-	damagedManifests sync.Map
-	// unrecordedDigests has the manifests that this node has hashed while it could not record that, by state.DatasetName.
-	unrecordedDigests sync.Map
 
 	// mu guards term and leaderChanged.
 	mu sync.Mutex
@@ -201,28 +148,32 @@ type Coordinator struct {
 // New returns a coordinator. Run starts it, and its node.
 func New(o Options) *Coordinator {
 	o.ReconnectWindow = cmp.Or(o.ReconnectWindow, 2*time.Second)
-	o.MergeParts = cmp.Or(o.MergeParts, 16)
-	o.DigestRows = cmp.Or(o.DigestRows, defaultDigestRows)
 	o.Linger = cmp.Or(o.Linger, 25*time.Millisecond)
-	if o.OnMaintenance == nil {
-		o.OnMaintenance = func() {}
-	}
-	if o.Misses == nil {
-		o.Misses = func() uint64 { return 0 }
-	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 
-	return &Coordinator{
+	view, _ := o.View.(upkeep.PurgedView)
+	c := &Coordinator{
 		options:        o,
 		node:           o.Node,
 		log:            o.Logger,
+		keeper:         upkeep.New(o.Node, view, o.Logger, o.Options),
 		ready:          make(chan struct{}),
 		leaderChanged:  make(chan struct{}),
-		importSlot:     make(chan struct{}, 1),
 		finishRankSlot: make(chan struct{}, 1),
 	}
+	c.publisher = publishing.New(publishing.Options{
+		Node:        o.Node,
+		Parts:       o.Parts,
+		Staging:     o.Staging,
+		Packer:      o.Gates,
+		View:        o.View,
+		Logger:      o.Logger,
+		DigestRows:  o.DigestRows,
+		TermContext: c.termContext,
+	})
+	return c
 }
 
 // Run runs the node, and a term whenever it leads, until ctx ends.
@@ -239,6 +190,9 @@ func (c *Coordinator) Run(ctx context.Context) error {
 func (c *Coordinator) runTerm(ctx context.Context) error {
 	t := newTerm(ctx, c)
 	t.startSequence = c.node.Sequence()
+	t.beginUpkeep()
+	defer t.upkeep.End()
+
 	c.mu.Lock()
 	c.term = t
 	c.mu.Unlock()
@@ -264,6 +218,21 @@ func (c *Coordinator) Ready() <-chan struct{} { return c.ready }
 
 // Node returns the coordinator's node.
 func (c *Coordinator) Node() *replica.Node { return c.node }
+
+// Upkeep returns the keeper of the lake.
+func (c *Coordinator) Upkeep() *upkeep.Keeper { return c.keeper }
+
+// Publisher returns the builder of dataset versions.
+func (c *Coordinator) Publisher() *publishing.Publisher { return c.publisher }
+
+// termContext returns a context that ends with the current term. Its error wraps loop.ErrUnavailable.
+func (c *Coordinator) termContext() (context.Context, error) {
+	t, err := c.currentTerm()
+	if err != nil {
+		return nil, err
+	}
+	return t.ctx, nil
+}
 
 // currentTerm returns the current term. Its error wraps loop.ErrUnavailable.
 func (c *Coordinator) currentTerm() (*term, error) {

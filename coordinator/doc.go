@@ -1,4 +1,5 @@
-// Package coordinator runs on the leading node and executes the decisions of package leader.
+// Package coordinator runs on the leading node and executes the decisions of package leader: it dispatches units, judges
+// deliveries, commits samples, decides rounds and publishes them.
 //
 // # Overview
 //
@@ -17,6 +18,13 @@
 // It does not serve HTTP: package httpapi handles requests and calls the coordinator for anything that needs the
 // leader. Ingest and gpuworker use it through their own interfaces.
 //
+// # Model
+//
+// Only the state decides what counts (C10). The invariant is that nothing in a term needs to outlive it: a lease, a
+// queued delivery or a half-made decision may be lost at any moment, and the next term repeats the work under the same
+// names. Each stage therefore writes its objects first, then proposes one command, and acknowledges only after that
+// command is applied (C17, C9).
+//
 // # Terms
 //
 // A sample is named by its round, component, index and attempt. An index is open until it is settled: committed, or
@@ -34,6 +42,9 @@
 //   - [hone/coordinator/state]: the replicated state machine: commands, events and snapshots
 //   - [hone/coordinator/leader]: the leader's decision logic, without I/O
 //   - [hone/coordinator/schedule]: the scheduler, which assigns units to workers and sizes autoscaled pools
+//   - [hone/coordinator/gate]: the quality gates, and the stage that judges and packs deliveries
+//   - [hone/coordinator/publishing]: building dataset versions: rounds, subsets, mixtures and imports
+//   - [hone/coordinator/upkeep]: the lake's garbage collection, compaction and snapshots, and deletions
 //   - [hone/coordinator/health]: distinguishing faulty workers from hard samples
 //   - [hone/coordinator/budget]: budgets: spending, reservations, admission and cost reports
 //   - [hone/coordinator/fleet]: capacity planning: the real scheduler on a simulated fleet, in virtual time
@@ -62,24 +73,13 @@
 // until users approve, amend or reject it; approval opens exactly the proposed bytes. A proposal whose inputs have
 // changed cannot be opened and is replaced.
 //
-// Publishing a subset of a version, importing and garbage collection are long-running operations (package operations),
-// which outlive the request that started them.
-//
-// An import first validates all its rows, then has the gate stage pack its bytes, and commits atomically with one
-// command. Before the commit it has no effect and can be retried at any time; afterwards a retry is deduplicated by
-// the digest of the request.
-//
 // Generator time is metered, including wasted work. If a campaign has a budget, leases reserve from it. When it is
 // spent, leasing stops under any leader, and the campaign ends short with the samples that it has.
-//
-// Garbage collection of the lake is concurrent: the leader closes the lake's epoch and deletes the unreferenced
-// objects of closed epochs. A writer that had put an object but not yet proposed it is rejected, puts the object again
-// under the open epoch, and proposes that. [replica.Node.ProposePut] implements this retry, and ingest does the same.
 //
 // # Invariants and rules
 //
 // I1 (C17: objects before references), I2 and I5 (Apply is the only judge, C10), I3 (in flight and pending from the
 // schedule), I7 and I8 (publish, C26), C2 (blocks of reserved indices), C8 (advance sealed, decide auto and propose),
-// C9 (staged, then committed; again), C14 (meters, a hard stop), C15, C18 (put again; garbage collection), C21
-// (compaction), C28 (duplicates are rejected before publishing).
+// C9 (staged, then committed; again), C14 (meters, a hard stop), C15, C18 (put again),
+// C28 (duplicates are rejected before publishing).
 package coordinator

@@ -77,23 +77,3 @@ func (r *lakeRuns) Update(command state.UpdateIndex, entries func() []fingerprin
 	})
 	return err
 }
-
-// rewriteIndexes removes the fingerprints of erased samples from the indexes of duplicates. It removes those of all
-// withdrawn samples, which may be about the same person.
-func (p *purge) rewriteIndexes(ctx context.Context) error {
-	if !p.hasErasure {
-		return nil
-	}
-
-	var campaigns []state.Campaign
-	p.t.node.View(func(s *state.State) { campaigns = s.Campaigns() })
-	for i := range campaigns {
-		if campaigns[i].LastRevoke == 0 {
-			continue
-		}
-		if err := p.t.runIndex(ctx, campaigns[i].Campaign.Name, &leader.MemoryRuns{}).DropWithdrawn(); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/coordinator"
+	"hone/coordinator/upkeep"
 	"hone/internal/wait"
 )
 
@@ -18,7 +19,7 @@ func TestAMissingPackIsReportedUntilItIsBack(t *testing.T) {
 		w.Work(w.Join("ann"), "ann")
 		w.Pass(time.Minute)
 		w.litter()
-		if problems := w.Coord.LakeProblems(); problems != (coordinator.LakeProblems{}) {
+		if problems := w.Coord.Upkeep().LakeProblems(); problems != (upkeep.LakeProblems{}) {
 			t.Errorf("an intact lake has the problems %+v", problems)
 		}
 
@@ -26,24 +27,24 @@ func TestAMissingPackIsReportedUntilItIsBack(t *testing.T) {
 		intact := maps.Clone(w.Lake.Bytes)
 		maps.DeleteFunc(w.Lake.Bytes, func(key string, _ []byte) bool { return strings.HasPrefix(key, "packs/") })
 		w.Lake.Mu.Unlock()
-		if missing := w.Coord.LakeProblems().Missing; !strings.Contains(missing, "the lake is missing packs/") {
+		if missing := w.Coord.Upkeep().LakeProblems().Missing; !strings.Contains(missing, "the lake is missing packs/") {
 			t.Errorf("without its packs, the lake has the problem %q", missing)
 		}
 
 		w.Lake.Mu.Lock()
 		maps.Copy(w.Lake.Bytes, intact)
 		w.Lake.Mu.Unlock()
-		if missing := w.Coord.LakeProblems().Missing; missing != "" {
+		if missing := w.Coord.Upkeep().LakeProblems().Missing; missing != "" {
 			t.Errorf("after its repair, the lake has the problem %q", missing)
 		}
 	})
 }
 
 func TestBackupsThatHaveStoppedAreReported(t *testing.T) {
-	hourly := coordinator.Maintenance{SnapshotEvery: time.Hour}
+	hourly := upkeep.Maintenance{SnapshotEvery: time.Hour}
 	for name, test := range map[string]struct {
 		store       *snapshotStore
-		maintenance coordinator.Maintenance
+		maintenance upkeep.Maintenance
 		want        string
 	}{
 		"never scheduled":     {store: &snapshotStore{content: map[int64][]byte{}}},
@@ -55,7 +56,7 @@ func TestBackupsThatHaveStoppedAreReported(t *testing.T) {
 			inWorld(t, coordinator.Options{Snapshots: test.store, Maintenance: test.maintenance}, func(t *testing.T, w *world) {
 				w.Pass(time.Second)
 
-				got := w.Coord.LakeProblems().Backups
+				got := w.Coord.Upkeep().LakeProblems().Backups
 
 				if (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
 					t.Errorf("got %q, want %q", got, test.want)
@@ -81,7 +82,7 @@ func TestTheLakeIsNotListedForEachStatus(t *testing.T) {
 	store := &slowListing{}
 	inWorld(t, coordinator.Options{Snapshots: store}, func(t *testing.T, w *world) {
 		for range 20 {
-			w.Coord.LakeProblems()
+			w.Coord.Upkeep().LakeProblems()
 			w.Pass(time.Minute)
 		}
 		if calls := store.calls.Load(); calls != 2 {

@@ -16,6 +16,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/state"
+	"hone/coordinator/upkeep"
 )
 
 // snapshotStore holds snapshots by Unix microseconds.
@@ -95,7 +96,7 @@ func (s *snapshotStore) edit(change func()) {
 func TestSnapshotsKeepTheirObjects(t *testing.T) {
 	store := &snapshotStore{content: map[int64][]byte{}}
 	options := coordinator.Options{MergeParts: 4, Linger: time.Millisecond, Snapshots: store,
-		Maintenance: coordinator.Maintenance{SnapshotEvery: coordinator.CompactEvery / 2, SnapshotsKept: 4}}
+		Maintenance: upkeep.Maintenance{SnapshotEvery: upkeep.CompactEvery / 2, SnapshotsKept: 4}}
 	inWorld(t, options, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 200\nrounds: 2\nlearn_from: [{model_line: net}]\n")
 		s := w.Join("ann")
@@ -103,14 +104,14 @@ func TestSnapshotsKeepTheirObjects(t *testing.T) {
 			w.Accepted(s, "ann", u)
 		}
 
-		w.Pass(coordinator.CompactEvery)
+		w.Pass(upkeep.CompactEvery)
 		if out := w.collect(); out.PinnedBytes == 0 || store.restorable(w) < 2 {
 			t.Fatalf("nothing is kept for the snapshots: %+v", out)
 		}
 
 		before := w.objects()
 		for range 6 {
-			w.Pass(coordinator.CompactEvery / 2)
+			w.Pass(upkeep.CompactEvery / 2)
 			w.collect()
 			if n := store.restorable(w); n > 4 {
 				t.Errorf("%d snapshots are kept", n)
@@ -132,18 +133,18 @@ func TestASavedSnapshotKeepsItsObjectsForItsLifetimeC38(t *testing.T) {
 		for _, u := range w.Next(s, 100) {
 			w.Accepted(s, "ann", u)
 		}
-		if _, err := w.Coord.SaveSnapshot(t.Context()); err != nil {
+		if _, err := w.Coord.Upkeep().SaveSnapshot(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 
-		w.Pass(coordinator.CompactEvery)
+		w.Pass(upkeep.CompactEvery)
 		if out := w.collect(); out.PinnedBytes == 0 || saved.restorable(w) != 1 {
 			t.Fatalf("nothing is kept for the snapshot: %+v", out)
 		}
 
 		saved.edit(func() {
 			for at, content := range maps.Clone(saved.content) {
-				saved.content = map[int64][]byte{at - coordinator.SavedSnapshotLifetime.Microseconds(): content}
+				saved.content = map[int64][]byte{at - upkeep.SavedSnapshotLifetime.Microseconds(): content}
 			}
 		})
 		if out := w.collect(); out.PinnedBytes != 0 || saved.restorable(w) != 0 {
@@ -154,13 +155,13 @@ func TestASavedSnapshotKeepsItsObjectsForItsLifetimeC38(t *testing.T) {
 
 func TestALeaderStoresItsChangesBeforeItStopsC38(t *testing.T) {
 	store := &snapshotStore{content: map[int64][]byte{}}
-	options := coordinator.Options{Snapshots: store, Maintenance: coordinator.DefaultMaintenance()}
+	options := coordinator.Options{Snapshots: store, Maintenance: upkeep.DefaultMaintenance()}
 	inWorld(t, options, func(t *testing.T, w *world) {
 		w.Pass(time.Second)
 		before := store.restorable(w)
 		w.Campaign("name: c\nsamples: 20\n")
 
-		err := w.Coord.StoreLastSnapshot(t.Context())
+		err := w.Coord.Upkeep().StoreLastSnapshot(t.Context())
 
 		if after := store.restorable(w); err != nil || after != before+1 {
 			t.Errorf("%d snapshots after %d: %v", after, before, err)
@@ -174,12 +175,12 @@ func TestCorruptSnapshotStopsCollection(t *testing.T) {
 	inWorld(t, coordinator.Options{Snapshots: store}, func(t *testing.T, w *world) {
 		w.litter()
 		before := w.objects()
-		_, err := w.Coord.CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {})
+		_, err := w.Coord.Upkeep().CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {})
 		if err == nil || !strings.Contains(err.Error(), "delete it from the lake") || w.objects() != before {
 			t.Errorf("%d objects of %d remain: %v", w.objects(), before, err)
 		}
 		store.edit(func() { clear(store.content) })
-		if _, err := w.Coord.CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {}); err != nil || w.objects() != 0 {
+		if _, err := w.Coord.Upkeep().CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {}); err != nil || w.objects() != 0 {
 			t.Errorf("%d objects remain: %v", w.objects(), err)
 		}
 	})
@@ -187,16 +188,16 @@ func TestCorruptSnapshotStopsCollection(t *testing.T) {
 
 func TestScheduledJobs(t *testing.T) {
 	store := &snapshotStore{content: map[int64][]byte{}, full: true}
-	options := coordinator.Options{Snapshots: store, Maintenance: coordinator.Maintenance{SnapshotEvery: time.Hour, CollectEvery: time.Minute}}
+	options := coordinator.Options{Snapshots: store, Maintenance: upkeep.Maintenance{SnapshotEvery: time.Hour, CollectEvery: time.Minute}}
 	inWorld(t, options, func(t *testing.T, w *world) {
 		w.litter()
-		if failing := w.Coord.FailingJobs(); !failing["snapshot"] || failing["gc"] || !strings.Contains(w.Log.String(), "the disk is full") {
+		if failing := w.Coord.Upkeep().FailingJobs(); !failing["snapshot"] || failing["gc"] || !strings.Contains(w.Log.String(), "the disk is full") {
 			t.Errorf("failing: %v; log: %s", failing, &w.Log)
 		}
 
 		store.edit(func() { store.full = false })
 		w.Pass(6 * time.Minute)
-		if w.Coord.FailingJobs()["snapshot"] || store.restorable(w) != 1 {
+		if w.Coord.Upkeep().FailingJobs()["snapshot"] || store.restorable(w) != 1 {
 			t.Error("the failed snapshot was not retried")
 		}
 		if w.objects() != 0 {

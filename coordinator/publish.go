@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/coordinator/leader"
+	"hone/coordinator/publishing"
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/internal/humanize"
@@ -64,7 +65,7 @@ func (c *campaignRunner) deferredHashTime(domain sample.Domain) time.Duration {
 	if !latest.AwaitsDigest() {
 		return 0
 	}
-	return time.Duration(latest.Samples) * hashTimePerRow
+	return time.Duration(latest.Samples) * publishing.HashTimePerRow
 }
 
 // maxVerdictDelay bounds the wait of AwaitPublishing, well below the timeouts of clients.
@@ -169,7 +170,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 		}
 
 		ignoreProgress := func(int64, int64) {}
-		err = t.writeManifest(ctx, snapshot, epoch, selection.Space, &command, ignoreProgress)
+		err = t.coordinator.publisher.WriteManifest(ctx, snapshot, epoch, selection.Space, &command, ignoreProgress)
 		fault.Point("publish-written")
 		snapshot.ShareSelection(&command)
 		return state.Command{Publish: &command}, err

@@ -32,7 +32,7 @@ func TestKeptRejectionsSurviveCollectionC32(t *testing.T) {
 		w.Campaign("name: c\nsamples: 800\nrounds: 1\ngates: [blank]\n")
 		w.Work(w.Join("ann"), "ann")
 		w.Restart()
-		collected, err := w.Coord.CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {})
+		collected, err := w.Coord.Upkeep().CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {})
 		if err != nil {
 			t.Fatal(err)
 		}

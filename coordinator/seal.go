@@ -229,7 +229,7 @@ func (c *Coordinator) voidRows(ctx context.Context, command *state.VoidOutcomes,
 	for _, void := range rows {
 		command.Parts = append(command.Parts, state.RepeatedRows{
 			Reference: void.Reference,
-			Rows:      indicesOfRows(void.Rows),
+			Rows:      state.IndicesOfRows(void.Rows),
 		})
 	}
 

@@ -42,7 +42,7 @@ func TestSearchSamplesStayOutOfLaterVersions(t *testing.T) {
 		expect("c.revised", 1, 100)
 
 		w.Restart()
-		if _, err := w.Coord.CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {}); err != nil {
+		if _, err := w.Coord.Upkeep().CollectGarbage(t.Context(), api.Collect{}, func(int64, int64) {}); err != nil {
 			t.Fatal(err)
 		}
 		w.Train("3")

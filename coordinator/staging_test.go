@@ -93,7 +93,7 @@ func TestUploadsAreSweptC9(t *testing.T) {
 		w.Work(w.Join("bob"), "bob")
 		for _, dryRun := range []bool{true, false} {
 			want("before garbage collection", units[1])
-			if got, err := w.Coord.CollectGarbage(t.Context(), api.Collect{DryRun: dryRun}, func(int64, int64) {}); err != nil || got.Staged.Units != 2 {
+			if got, err := w.Coord.Upkeep().CollectGarbage(t.Context(), api.Collect{DryRun: dryRun}, func(int64, int64) {}); err != nil || got.Staged.Units != 2 {
 				t.Errorf("collected %+v, %v", got.Staged, err)
 			}
 		}

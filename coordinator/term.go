@@ -14,6 +14,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/coordinator/upkeep"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -46,20 +47,14 @@ type term struct {
 	// withdrawalNeeded is signalled when samples that a held gate machine passed may have to be withdrawn, and
 	// withdrawalSlot is a semaphore that allows one withdrawal at a time.
 	withdrawalNeeded, withdrawalSlot chan struct{}
-	// partsLock is the semaphore of lockParts, which keeps compaction from moving rows that a deletion has looked up.
-	partsLock chan struct{}
-	// marker keeps the leader's mark in the lake.
-	marker marker
-	// lakeCheck has what is known of lost objects and stopped backups.
-	lakeCheck lakeCheck
 	// plans holds the newest unsolved planning problem: how to divide the workers among the campaigns.
 	plans chan *schedule.Problem
+	// upkeep is the term's maintenance of the lake.
+	upkeep *upkeep.Term
 	// operations are the term's long-running operations.
 	operations *operations.Registry
 	// publishing maps each campaign that is publishing a round to a channel that is closed afterwards.
 	publishing sync.Map
-	// jobFailed maps each scheduled job to whether its last run failed.
-	jobFailed sync.Map
 	// batchesAtGates maps each batch that is being judged, a *[]*delivery, to a func() that interrupts it and waits.
 	batchesAtGates sync.Map
 
@@ -109,7 +104,6 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		withdrawalNeeded: make(chan struct{}, 1),
 		withdrawalSlot:   make(chan struct{}, 1),
 		stagingFull:      make(chan struct{}, 1),
-		partsLock:        make(chan struct{}, 1),
 		leader: leader.New(leader.Options{
 			Schedule:        c.options.Schedule,
 			ReconnectWindow: c.options.ReconnectWindow,
@@ -120,6 +114,21 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 		}),
 		senders: make(map[string]func([]loop.Lease)),
 	}
+}
+
+// beginUpkeep begins the term's upkeep of the lake.
+func (t *term) beginUpkeep() {
+	t.upkeep = t.coordinator.keeper.Begin(t.ctx, upkeep.Leader{
+		Operations:      t.operations,
+		PauseImports:    t.coordinator.publisher.PauseImports,
+		InterruptErased: t.interruptErased,
+		RecountKept: func(campaign string) {
+			t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.RecountKept(campaign) })
+		},
+		DropWithdrawn: func(ctx context.Context, campaign string) error {
+			return t.runIndex(ctx, campaign, &leader.MemoryRuns{}).DropWithdrawn()
+		},
+	})
 }
 
 // run runs the term's goroutines until the term ends or one of them fails.
@@ -140,32 +149,19 @@ func (t *term) run() error {
 	start(t.reportMeters)
 	start(t.replicateHolds)
 	start(t.solvePlans)
-	start(t.removeStoredCredentials)
+	for _, job := range t.upkeep.Jobs() {
+		start(job)
+	}
 
 	// The other jobs depend on optional components.
-	if t.options.Uploads != nil && t.options.Collection != nil {
-		start(t.sweepPeriodically)
-	}
 	if t.options.Collection != nil {
 		start(t.sweepWhenFull)
-	}
-	if t.options.Marks != nil {
-		start(t.keepMark)
 	}
 	if t.lanes.pool != nil {
 		start(t.withdrawMisjudged)
 	}
 	if t.options.Assets != nil {
 		start(t.finishWithdrawals)
-	}
-	if t.options.Maintenance.SnapshotEvery > 0 && t.options.Snapshots != nil {
-		start(t.snapshotPeriodically)
-	}
-	if t.options.Maintenance.CollectEvery > 0 {
-		start(t.collectPeriodically)
-	}
-	if t.options.Merger != nil {
-		start(t.compact)
 	}
 	return group.Wait()
 }

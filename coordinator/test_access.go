@@ -13,25 +13,13 @@ import (
 
 // The intervals of periodic work.
 const (
-	CompactEvery  = compactEvery
 	LookEvery     = pollEvery
 	MaxRetryAfter = maxRetryAfter
 	ReportEvery   = reportEvery
 )
 
-// Collected are the kinds of objects that are collected.
-var Collected = objectKinds
-
 // ContentRanges returns the rows of Records that describe the contents of a dataset's versions.
 var ContentRanges = contentRanges
-
-// CachedPacks returns [Collection.Packs] with a cache in front, as a garbage collection has it.
-func CachedPacks(lake Collection) func(ctx context.Context, key string, listed map[string]bool) ([]string, error) {
-	cache := packLists{}
-	return func(ctx context.Context, key string, listed map[string]bool) ([]string, error) {
-		return cache.packs(ctx, lake, key, listed, nil /* expired */)
-	}
-}
 
 // ReconnectWindow returns the option of that name, or its default.
 func (c *Coordinator) ReconnectWindow() time.Duration { return c.options.ReconnectWindow }
@@ -45,5 +33,5 @@ func (c *Coordinator) SweepCopies(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return t.sweepCopies(ctx, time.Minute)
+	return t.upkeep.SweepCopies(ctx)
 }

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/coordinator/upkeep"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -38,9 +39,9 @@ func (c *Coordinator) UnjudgedUnits(
 	}
 
 	// Search the deliveries in the inbox, whose digests are in memory.
-	inInbox := map[stagedUnit]bool{}
+	inInbox := map[upkeep.StagedUnit]bool{}
 	for _, d := range t.inbox.deliveries() {
-		inInbox[stagedUnit{worker: d.Worker, unit: d.Unit}] = true
+		inInbox[upkeep.StagedUnit{Worker: d.Worker, Unit: d.Unit}] = true
 		for _, sample := range d.Samples {
 			recordMatch(d.Unit, sample.Digest)
 		}
@@ -48,14 +49,14 @@ func (c *Coordinator) UnjudgedUnits(
 
 	// Search the other staged units that have an open index, by reading their bundles. An error of the listing is
 	// returned at the end.
-	staged, err := t.listStaged(ctx)
+	staged, err := t.upkeep.ListStaged(ctx)
 	for _, s := range staged {
-		_, status := t.unitStatus(s.unit)
-		if status.Fresh == 0 || inInbox[stagedUnit{worker: s.worker, unit: s.unit}] {
+		_, status := t.unitStatus(s.Unit)
+		if status.Fresh == 0 || inInbox[upkeep.StagedUnit{Worker: s.Worker, Unit: s.Unit}] {
 			continue
 		}
 
-		bundle, _, err := c.options.Staging.OpenStaged(ctx, s.worker, s.unit.ID(), loop.Bundle)
+		bundle, _, err := c.options.Staging.OpenStaged(ctx, s.Worker, s.Unit.ID(), loop.Bundle)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err != nil {
@@ -67,7 +68,7 @@ func (c *Coordinator) UnjudgedUnits(
 			if err != nil {
 				break
 			}
-			recordMatch(s.unit, sample.Digest)
+			recordMatch(s.Unit, sample.Digest)
 		}
 		_, err = io.Copy(io.Discard, bundle)
 		if err = errors.Join(err, bundle.Close()); err != nil {

@@ -15,6 +15,7 @@ import (
 	"hone/analytics"
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/publishing"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/dataset/lake"
@@ -55,7 +56,7 @@ func (v currentView) Resolve(
 
 	known, err := v.View.Resolve(ctx, space, evalSet, digests)
 	if err == nil && evalSet != loop.AnyTrainingSet { // the rows are outcomes, and not scores
-		err = coordinator.CheckAccuracy(v.node, space, evalSet, importedNames(known))
+		err = publishing.CheckAccuracy(v.node, space, evalSet, importedNames(known))
 	}
 	if err != nil || len(known) == len(digests) {
 		return known, err
@@ -95,9 +96,9 @@ func (v currentView) ResolvePlaced(
 func (v currentView) ResolveExamples(
 	ctx context.Context, space, evalSet string, examples []string,
 ) (map[string]loop.Resolved, bool, error) {
-	set, isImported, err := coordinator.Imported(v.node, space, evalSet)
+	set, isImported, err := publishing.Imported(v.node, space, evalSet)
 	if !isImported && err == nil {
-		err = coordinator.CheckAccuracy(v.node, space, evalSet, examples)
+		err = publishing.CheckAccuracy(v.node, space, evalSet, examples)
 	}
 	if !isImported || err != nil {
 		return nil, isImported, err
@@ -110,7 +111,7 @@ func (v currentView) ResolveExamples(
 	if err != nil {
 		return nil, true, err
 	}
-	return known, true, coordinator.CheckAccuracy(v.node, space, evalSet, lists.SortedKeys(known))
+	return known, true, publishing.CheckAccuracy(v.node, space, evalSet, lists.SortedKeys(known))
 }
 
 func (v currentView) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Digest]loop.Address, error) {

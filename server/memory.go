@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"hone/analytics"
-	"hone/coordinator"
 	"hone/dataset/media/mediareader"
 	"hone/ingest"
+	"hone/internal/gcpacing"
 	"hone/server/httpapi"
 )
 
@@ -76,9 +76,9 @@ func (b budget) limitHeap() {
 
 func maxGarbage(o *Options) uint64 {
 	if o.Project {
-		return coordinator.ProjectGarbage
+		return gcpacing.ProjectGarbage
 	}
-	return coordinator.ServerGarbage
+	return gcpacing.ServerGarbage
 }
 
 // allowedMemory returns the memory available to this process: the machine's total, or the lowest limit of its

@@ -12,7 +12,7 @@ const minFreeSpace = 64 << 20
 // nodeProblems returns the function that says, for each part of this node, why it fails, or "".
 func nodeProblems(view *analytics.View, disk *diskUsageCache, coord *coordinator.Coordinator) func() map[string]string {
 	return func() map[string]string {
-		contents := coord.LakeProblems()
+		contents := coord.Upkeep().LakeProblems()
 		return map[string]string{
 			"store":     disk.lake.Outage(),
 			"objects":   contents.Missing,
@@ -20,7 +20,7 @@ func nodeProblems(view *analytics.View, disk *diskUsageCache, coord *coordinator
 			"view":      view.Failure(),
 			"disk":      diskFullMessage("the disk of --data", disk.dir),
 			"lake":      diskFullMessage("the disk of --lake", disk.lakeLocation),
-			"ownership": coord.LakeConflict(),
+			"ownership": coord.Upkeep().LakeConflict(),
 		}
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"hone/gpuworker"
 	"hone/ingest"
 	"hone/internal/cleanup"
+	"hone/internal/gcpacing"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -148,7 +149,7 @@ func (p *process) serve(
 		DiskSpace: func() (int64, int64) { return FreeSpace(o.Dir) },
 		Logger:    o.Logger,
 	}
-	viewOptions.CompleteDigests = func(ctx context.Context) error { return late.CompleteAllDigests(ctx) }
+	viewOptions.CompleteDigests = func(ctx context.Context) error { return late.Publisher().CompleteAllDigests(ctx) }
 	memory.configureView(&viewOptions)
 	view, err := analytics.New(viewOptions)
 	if err != nil {
@@ -379,7 +380,7 @@ func (p *process) serve(
 		webhooks.Run,
 		judge.Run,
 		monitor.Run,
-		func(ctx context.Context) error { return coordinator.TuneGC(ctx, maxGarbage(o)) },
+		func(ctx context.Context) error { return gcpacing.Run(ctx, maxGarbage(o)) },
 		intake.Run,
 		hub.Run,
 		func(ctx context.Context) error {
@@ -446,7 +447,7 @@ func storeLastSnapshot(ctx context.Context, coord *coordinator.Coordinator, logg
 	const timeout = 5 * time.Second
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	if err := coord.StoreLastSnapshot(ctx); err != nil {
+	if err := coord.Upkeep().StoreLastSnapshot(ctx); err != nil {
 		logger.Warn("the lake's newest snapshot lacks the latest changes", "error", err)
 	}
 }

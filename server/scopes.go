@@ -34,7 +34,7 @@ func (w *lateCoordinator) Records() loop.Records { return w.recordsFor(context.B
 // recordsFor returns the records that a request's caller may see.
 func (w *lateCoordinator) recordsFor(ctx context.Context) (r loop.Records) {
 	w.Node().ViewAs(ctx, func(s *state.State) { r = coordinator.RecordsOf(s) })
-	w.AddUnrecordedDigests(r.Datasets)
+	w.Publisher().AddUnrecordedDigests(r.Datasets)
 	r.Experiments = func() (all, arms, runs []map[string]any) {
 		w.Node().ViewAs(ctx, func(s *state.State) { all, arms, runs = experiments.Tables(s) })
 		return all, arms, runs

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/coordinator"
+	"hone/coordinator/upkeep"
 	"hone/gpuworker/program"
 	"hone/gpuworker/program/child"
 	"hone/internal/cleanup"
@@ -40,7 +40,7 @@ type Options struct {
 	DigestRows int64
 
 	// Maintenance schedules snapshots and garbage collection.
-	Maintenance coordinator.Maintenance
+	Maintenance upkeep.Maintenance
 
 	Peers PeerOptions
 	// Listen is the address of the HTTP API.

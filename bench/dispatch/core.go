@@ -22,6 +22,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/dataset/lake"
 	"hone/gpuworker"
+	"hone/internal/gcpacing"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/server/httpapi"
@@ -134,7 +135,7 @@ func coreNode(ctx context.Context, cmd *cli.Command) error {
 
 	group, ctx := errgroup.WithContext(ctx)
 	server := &http.Server{Handler: httpapi.RouteToLeader(coord, nil, mux)}
-	group.Go(func() error { return coordinator.TuneGC(ctx, coordinator.ServerGarbage) })
+	group.Go(func() error { return gcpacing.Run(ctx, gcpacing.ServerGarbage) })
 	group.Go(func() error { return hub.Run(ctx) })
 	group.Go(func() error { return coord.Run(ctx) })
 	group.Go(func() error {

@@ -28,6 +28,14 @@ func IndicesOf(indices ...uint64) (s Indices) {
 	return s
 }
 
+// IndicesOfRows returns the set of a part's row numbers.
+func IndicesOfRows(rows []uint32) (s Indices) {
+	for _, row := range rows {
+		s.set.add(uint64(row))
+	}
+	return s
+}
+
 // Count is the number of indices.
 func (s Indices) Count() uint64 { return s.set.count }
 

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/publishing"
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/tests/coordinatortest"
@@ -118,16 +119,16 @@ func TestImportDataset(t *testing.T) {
 			t.Errorf("the first version changed: %+v (I8)", rows)
 		}
 		w.Restart()
-		if set, _, err := coordinator.Imported(w.Node, "lab", "photos@2"); set.Name != "photos" || set.Version != 2 || err != nil {
+		if set, _, err := publishing.Imported(w.Node, "lab", "photos@2"); set.Name != "photos" || set.Version != 2 || err != nil {
 			t.Errorf("%s@%d, %v", set.Name, set.Version, err)
 		}
 		for evalSet, want := range map[string]string{"photos": "the latest is photos@2", "photos@3": "the latest is photos@2", "photos@02": "not a version", "field@1": ""} {
-			_, isImported, err := coordinator.Imported(w.Node, "lab", evalSet)
+			_, isImported, err := publishing.Imported(w.Node, "lab", evalSet)
 			if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) || isImported == (want == "") {
 				t.Errorf("%s: %t, %v", evalSet, isImported, err)
 			}
 		}
-		if _, _, err := coordinator.Imported(w.Node, "shapes", "photos@2"); err == nil || !strings.Contains(err.Error(), `for space "lab"`) {
+		if _, _, err := publishing.Imported(w.Node, "shapes", "photos@2"); err == nil || !strings.Contains(err.Error(), `for space "lab"`) {
 			t.Errorf("of another space: %v", err)
 		}
 	})

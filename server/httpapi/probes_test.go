@@ -18,6 +18,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/replica/replicatest"
 	"hone/coordinator/state"
+	"hone/coordinator/upkeep"
 	"hone/server/httpapi"
 	"hone/server/httpapi/route"
 	"hone/tests/coordinatortest"
@@ -156,7 +157,7 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	inWorld(t, coordinator.Options{Maintenance: coordinator.Maintenance{CollectEvery: time.Hour}}, func(t *testing.T, w *world) {
+	inWorld(t, coordinator.Options{Maintenance: upkeep.Maintenance{CollectEvery: time.Hour}}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)
 		w.Must("POST", "/v1/budgets", `{"limit_micros":1000000,"currency":"USD","per":"month"}`)
 		w.Must("POST", "/v1/webhooks/chat", `{"url":"http://127.0.0.1:1/","secret":"whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="}`)

@@ -14,9 +14,9 @@ import (
 	"hone/cmd/cli/cmdutil"
 	"hone/cmd/cli/flags"
 	"hone/cmd/cli/worker"
-	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
+	"hone/coordinator/upkeep"
 	"hone/dataset/lake"
 	"hone/gpuworker/program"
 	"hone/loop/sample"
@@ -28,7 +28,7 @@ import (
 
 // ServeCommand returns `hone serve`.
 func ServeCommand() *cli.Command {
-	maintenance := coordinator.DefaultMaintenance()
+	maintenance := upkeep.DefaultMaintenance()
 	return &cli.Command{
 		Name:  "serve",
 		Usage: "run a server: coordinator, object store, gates, SQL and HTTP API",
@@ -201,8 +201,8 @@ func serve(ctx context.Context, cmd *cli.Command) error {
 }
 
 // maintenanceOptions reads the flags for periodic snapshots and garbage collection.
-func maintenanceOptions(cmd *cli.Command) (coordinator.Maintenance, error) {
-	m := coordinator.Maintenance{
+func maintenanceOptions(cmd *cli.Command) (upkeep.Maintenance, error) {
+	m := upkeep.Maintenance{
 		SnapshotEvery: cmd.Duration("snapshot-every"),
 		SnapshotsKept: cmd.Int("snapshot-keep"),
 		CollectEvery:  cmd.Duration("gc-every"),

@@ -14,7 +14,7 @@ import (
 
 	"hone/api"
 	"hone/api/author"
-	"hone/coordinator"
+	"hone/coordinator/upkeep"
 	"hone/internal/invalid"
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
@@ -83,7 +83,7 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 	ready := make(chan string, 1)
 	options.Dir = cmp.Or(options.Dir, project.InRoot(ServerDir))
 	options.Project = true
-	options.Maintenance = coordinator.DefaultMaintenance()
+	options.Maintenance = upkeep.DefaultMaintenance()
 	options.Maintenance.SnapshotsKept = snapshotsKept
 	options.Renders = reuse.Renders
 	options.RealSets = realimages.Load

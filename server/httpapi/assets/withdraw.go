@@ -138,7 +138,7 @@ func ReplayDeletion(ctx context.Context, s *route.Server, r *deletionlog.Record)
 }
 
 func (c *routes) propose(ctx context.Context, command *state.Delete) error {
-	_, err := c.Coordinator.Delete(ctx, false /* dryRun */, func() (*state.Delete, error) { return command, nil })
+	_, err := c.Coordinator.Upkeep().Delete(ctx, false /* dryRun */, func() (*state.Delete, error) { return command, nil })
 	return err
 }
 

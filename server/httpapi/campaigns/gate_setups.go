@@ -71,7 +71,7 @@ func (c *routes) pinGates(
 
 			// A reference pins the digest of its manifest. findReference reports a version that does not exist.
 			if d, err := c.DatasetVersion(ctx, name, version); err == nil {
-				if err := c.Coordinator.CompleteDigest(ctx, &d); err != nil {
+				if err := c.Coordinator.Publisher().CompleteDigest(ctx, &d); err != nil {
 					return r, err
 				}
 				version = d.Version

@@ -174,7 +174,7 @@ func (c *routes) snapshot(ctx context.Context, _ *struct{}) (*huma.StreamRespons
 // takeSnapshot leaves the lake alone for a stale read, which must work without a leader and without the lake.
 func (c *routes) takeSnapshot(ctx context.Context) (encode func(io.Writer) error, _ error) {
 	if !route.IsStale(ctx) {
-		return c.Coordinator.SaveSnapshot(ctx)
+		return c.Coordinator.Upkeep().SaveSnapshot(ctx)
 	}
 	snapshot, err := c.Node.Snapshot()
 	if err != nil {

@@ -93,7 +93,7 @@ func (c collector) collectNode(out chan<- prometheus.Metric, leads bool) {
 		return
 	}
 
-	for job, failing := range c.Coordinator.FailingJobs() {
+	for job, failing := range c.Coordinator.Upkeep().FailingJobs() {
 		jobFailingMetric.emit(out, float64(oneIf(failing)), job)
 	}
 	if cluster, err := c.Node.Members(); err == nil {

@@ -9,8 +9,8 @@ import (
 
 	"hone/api"
 	"hone/api/spec"
-	"hone/coordinator"
 	"hone/coordinator/operations"
+	"hone/coordinator/publishing"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -208,7 +208,7 @@ func advisory(d *state.DatasetVersion) string {
 func (c *routes) showDataset(ctx context.Context, in *DatasetPath) (api.Dataset, error) {
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	if err == nil {
-		err = c.Coordinator.CompleteDigest(ctx, &d)
+		err = c.Coordinator.Publisher().CompleteDigest(ctx, &d)
 	}
 	return c.describeDataset(ctx, &d), err
 }
@@ -271,7 +271,7 @@ func (c *routes) publishSubset(
 		return api.Published{}, err
 	}
 
-	subset := coordinator.Subset{
+	subset := publishing.Subset{
 		Name:   request.Name,
 		Owner:  request.Owner,
 		Reason: request.Reason,
@@ -288,7 +288,7 @@ func (c *routes) publishSubset(
 		}
 	}
 
-	v, created, revoked, err := c.Coordinator.PublishSubset(ctx, subset, progress)
+	v, created, revoked, err := c.Coordinator.Publisher().PublishSubset(ctx, subset, progress)
 	if err != nil {
 		return api.Published{}, err
 	}

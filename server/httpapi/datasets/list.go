@@ -40,7 +40,7 @@ func (c *routes) list(
 	})
 
 	entries := page.Entries()
-	if err := c.Coordinator.CompleteDigests(ctx, entries); err != nil {
+	if err := c.Coordinator.Publisher().CompleteDigests(ctx, entries); err != nil {
 		return api.DatasetList{}, err
 	}
 

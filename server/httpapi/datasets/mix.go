@@ -11,8 +11,8 @@ import (
 	"sort"
 
 	"hone/api"
-	"hone/coordinator"
 	"hone/coordinator/operations"
+	"hone/coordinator/publishing"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -68,7 +68,7 @@ func (c *routes) mix(
 			})
 		}
 
-		v, created, err := c.Coordinator.PublishMixture(ctx, command,
+		v, created, err := c.Coordinator.Publisher().PublishMixture(ctx, command,
 			c.mixedSamples(ctx, all, command.Sources), progress)
 		// A concurrent revoke or publish invalidates the selection.
 		if errors.Is(err, loop.ErrConflict) && tries < 3 && ctx.Err() == nil {
@@ -297,8 +297,8 @@ func (m *mixSource) selection() (out []state.Selected) {
 // mixedSamples yields the samples of a mixed version, under their names in that version.
 func (c *routes) mixedSamples(
 	ctx context.Context, all []mixSource, sources []state.Source,
-) iter.Seq2[coordinator.MixtureSample, error] {
-	return func(yield func(coordinator.MixtureSample, error) bool) {
+) iter.Seq2[publishing.MixtureSample, error] {
+	return func(yield func(publishing.MixtureSample, error) bool) {
 		for i := range all {
 			n := uint64(0)
 			for sample, err := range c.readPlaced(ctx, &all[i].from) {
@@ -333,11 +333,11 @@ func contains(selection []state.Selected, name loop.Name) bool {
 }
 
 // readPlaced yields the manifest rows of a version with the addresses of their samples.
-func (c *routes) readPlaced(ctx context.Context, d *state.DatasetVersion) iter.Seq2[coordinator.MixtureSample, error] {
-	return func(yield func(coordinator.MixtureSample, error) bool) {
+func (c *routes) readPlaced(ctx context.Context, d *state.DatasetVersion) iter.Seq2[publishing.MixtureSample, error] {
+	return func(yield func(publishing.MixtureSample, error) bool) {
 		manifest, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
 		if err != nil {
-			yield(coordinator.MixtureSample{}, fmt.Errorf("open manifest: %w", err))
+			yield(publishing.MixtureSample{}, fmt.Errorf("open manifest: %w", err))
 			return
 		}
 		defer manifest.Close()
@@ -346,7 +346,7 @@ func (c *routes) readPlaced(ctx context.Context, d *state.DatasetVersion) iter.S
 		defer stop()
 
 		for row, err := range api.DecodeManifest(manifest) {
-			var sample coordinator.MixtureSample
+			var sample publishing.MixtureSample
 			if err == nil {
 				sample.Row = loop.ManifestRow{Digest: row.Digest, Weight: row.Weight, Split: row.Split}
 				sample.Row.Name, err = nameOf(&row)

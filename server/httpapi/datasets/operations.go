@@ -249,7 +249,7 @@ func (c *routes) operationFor(
 		}
 		return api.Operation{Kind: "import", Dataset: importInto.Name},
 			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-				out, err := c.Coordinator.Import(ctx, importInto.Name, owner, &importInto.Import, c.ErasedExamples, progress)
+				out, err := c.Coordinator.Publisher().Import(ctx, importInto.Name, owner, &importInto.Import, c.ErasedExamples, progress)
 				imported := api.Imported{Dataset: datasetResponse(&out.Version), Created: out.Created, Warning: out.Warning}
 				imported.PrivateTo = owner
 				return api.OperationResult{Imported: &imported}, err
@@ -257,7 +257,7 @@ func (c *routes) operationFor(
 	case publish == nil && importInto == nil && collect != nil:
 		return api.Operation{Kind: "collect"},
 			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-				collected, err := c.Coordinator.CollectGarbage(ctx, *collect, progress)
+				collected, err := c.Coordinator.Upkeep().CollectGarbage(ctx, *collect, progress)
 				return api.OperationResult{Collected: &collected}, err
 			}, nil
 	}

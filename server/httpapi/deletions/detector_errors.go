@@ -177,6 +177,6 @@ func (c *routes) storeErrors(ctx context.Context, e *erasedErrors) error {
 
 	command.Content = loop.Digest(content.Sum(nil))
 	command.Packs = lists.Map(rows, func(row loop.SampleRow) string { return row.Address.Key })
-	_, err := c.Coordinator.ImportPacked(ctx, command, pack.Epoch, e.space, rows)
+	_, err := c.Coordinator.Publisher().ImportPacked(ctx, command, pack.Epoch, e.space, rows)
 	return err
 }

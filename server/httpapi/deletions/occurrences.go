@@ -136,7 +136,7 @@ func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, pending []
 // unusedSamples reads and hashes the samples in packs that nothing refers to.
 func (c *routes) unusedSamples(ctx context.Context) (found []occurrence, _ error) {
 	const includeUnusedPacks = true // also the packs without any sample in use
-	ranges, err := c.Coordinator.UnusedRanges(ctx, c.Node.Epoch(), includeUnusedPacks)
+	ranges, err := c.Coordinator.Upkeep().UnusedRanges(ctx, c.Node.Epoch(), includeUnusedPacks)
 	for campaign, all := range ranges {
 		for _, a := range all {
 			entries, err := c.Objects.ReadRange(ctx, a.Key, a.Offset, a.Length)

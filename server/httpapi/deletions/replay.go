@@ -158,7 +158,7 @@ func (c *routes) replayRemoval(ctx context.Context, r *deletionlog.Record) (err 
 func (c *routes) listAsUnfinished(r *deletionlog.Record, cause error) error {
 	c.Logger.Warn("a deletion that the snapshot lacks is unfinished; repeat it with the same reason",
 		"kind", r.Kind, "name", r.Subject(), "reason", r.Reason, "error", cause)
-	_, err := c.Coordinator.TrackDeletion(state.TrackDeletion{
+	_, err := c.Coordinator.Upkeep().TrackDeletion(state.TrackDeletion{
 		Kind:   r.Kind,
 		Name:   r.Subject(),
 		Author: r.Author,

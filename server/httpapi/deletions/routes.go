@@ -85,7 +85,7 @@ func (c *routes) deleteTracked(
 	if request.DryRun {
 		return c.delete(ctx, request, kind, name, find)
 	}
-	finish, err := c.Coordinator.TrackDeletion(state.TrackDeletion{
+	finish, err := c.Coordinator.Upkeep().TrackDeletion(state.TrackDeletion{
 		Kind:   kind,
 		Name:   name,
 		Author: request.Author,
@@ -126,7 +126,7 @@ func (c *routes) delete(
 	}
 
 	var repeated *api.Deletion
-	d, err := c.Coordinator.Delete(ctx, request.DryRun, func() (*state.Delete, error) {
+	d, err := c.Coordinator.Upkeep().Delete(ctx, request.DryRun, func() (*state.Delete, error) {
 		command := &state.Delete{
 			ID:     id,
 			Kind:   kind,
@@ -265,12 +265,12 @@ func Describe(d *state.Deletion, purgedUpTo int) api.Deletion {
 }
 
 func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _ error) {
-	oldest, err := c.Coordinator.OldestSnapshot(ctx)
+	oldest, err := c.Coordinator.Upkeep().OldestSnapshot(ctx)
 	if err != nil {
 		return out, err
 	}
 
-	retention := c.Coordinator.BucketRetention(ctx)
+	retention := c.Coordinator.Upkeep().BucketRetention(ctx)
 
 	out.Deletions = []api.Deletion{}
 	c.View(ctx, func(s *state.State) {

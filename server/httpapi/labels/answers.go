@@ -151,7 +151,7 @@ func (p *publication) run(ctx context.Context) (string, error) {
 		AnswersOf:      p.dataset,
 		AwaitedOf:      p.awaitedOf,
 	}
-	version, err := p.Coordinator.ImportPacked(ctx, command, p.epoch, p.space, rows)
+	version, err := p.Coordinator.Publisher().ImportPacked(ctx, command, p.epoch, p.space, rows)
 	return humanize.Versioned(p.answers.Name, version), err
 }
 

@@ -161,7 +161,7 @@ func (c *Server) SampleNotFound(ctx context.Context, digest loop.Digest) error {
 func (c *Server) VersionWithDigest(ctx context.Context, name string, version int) (state.DatasetVersion, error) {
 	d, err := c.ReadableVersion(ctx, name, version)
 	if err == nil {
-		err = c.Coordinator.CompleteDigest(ctx, &d)
+		err = c.Coordinator.Publisher().CompleteDigest(ctx, &d)
 	}
 	return d, err
 }

@@ -1,4 +1,4 @@
-package coordinator
+package upkeep
 
 import (
 	"context"
@@ -23,7 +23,7 @@ func DefaultMaintenance() Maintenance {
 	return Maintenance{SnapshotEvery: time.Hour, SnapshotsKept: 24, CollectEvery: 24 * time.Hour}
 }
 
-// The periodic jobs, as [Coordinator.FailingJobs] names them.
+// The periodic jobs, as [Keeper.FailingJobs] names them.
 const (
 	snapshotJob = "snapshot"
 	collectJob  = "gc"
@@ -33,9 +33,9 @@ const (
 const retryJobAfter = 5 * time.Minute
 
 // FailingJobs reports, for each scheduled job, whether its last run on this leader failed.
-func (c *Coordinator) FailingJobs() map[string]bool {
+func (k *Keeper) FailingJobs() map[string]bool {
 	failing := map[string]bool{}
-	if t, err := c.currentTerm(); err == nil {
+	if t, err := k.currentTerm(); err == nil {
 		t.jobFailed.Range(func(job, failed any) bool {
 			failing[job.(string)] = failed.(bool)
 			return true
@@ -49,7 +49,7 @@ func (c *Coordinator) FailingJobs() map[string]bool {
 //
 // The schedule follows the clock, and not the start of the term, because a cluster that restarts every day would
 // otherwise never run a daily job.
-func (t *term) runEvery(
+func (t *Term) runEvery(
 	ctx context.Context, name string, interval, firstWithin time.Duration, job func(context.Context) error,
 ) error {
 	var err error // of the previous run
@@ -73,7 +73,7 @@ func (t *term) runEvery(
 }
 
 // collectPeriodically runs garbage collection as an operation, so that its progress is visible.
-func (t *term) collectPeriodically(ctx context.Context) error {
+func (t *Term) collectPeriodically(ctx context.Context) error {
 	// A server that is always down at the scheduled time must purge too.
 	interval := t.options.Maintenance.CollectEvery
 	firstWithin := interval
@@ -92,7 +92,7 @@ func (t *term) collectPeriodically(ctx context.Context) error {
 		}
 
 		operation := api.Operation{ID: "scheduled-gc", Kind: "collect"}
-		_, err := t.operations.Start(operation, operations.Audience{}, collect).Wait(ctx)
+		_, err := t.leader.Operations.Start(operation, operations.Audience{}, collect).Wait(ctx)
 
 		if ctx.Err() == nil && cause != nil {
 			return cause

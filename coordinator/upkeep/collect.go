@@ -1,4 +1,4 @@
-package coordinator
+package upkeep
 
 import (
 	"context"
@@ -17,16 +17,6 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 )
-
-// Garbage collection is a concurrent mark and sweep. The leader closes the lake's epoch, so that no later command can
-// refer to an unreferenced object of that epoch. It then marks the keys that the state and its snapshots reference
-// (liveKeys), and deletes all other objects of closed epochs (sweep.go). If users have deleted data, the objects that
-// hold it are rewritten first (purge.go), so that the same collection removes the originals.
-//
-// The state does not name every pack itself. It references pack lists: objects whose rows name packs, such as parts of
-// samples and the address objects of dataset versions. Such an object may be a delta, which copies rows from another
-// object, its base. An object that cannot be read, rewritten or deleted is set aside: the collection continues, and
-// reports it at the end.
 
 // Collection is the lake's interface for garbage collection. Package lake implements it.
 type Collection interface {
@@ -56,16 +46,16 @@ type Collection interface {
 	StagedAt(ctx context.Context, worker, unitID string) (time.Time, error)
 }
 
-// objectKinds lists the kinds of object by key prefix (C16). Packs are deleted last, so that an interrupted collection
+// ObjectKinds lists the kinds of object by key prefix (C16). Packs are deleted last, so that an interrupted collection
 // never removes a pack while all objects that list it still exist.
-var objectKinds = [...]string{"parts", "manifests", "evidence", "packs"}
+var ObjectKinds = [...]string{"parts", "manifests", "evidence", "packs"}
 
 // CollectGarbage deletes the lake's garbage. Progress is reported without a total, since the number of objects is
 // unknown.
-func (c *Coordinator) CollectGarbage(
+func (k *Keeper) CollectGarbage(
 	ctx context.Context, options api.Collect, progress operations.ProgressFunc,
 ) (api.Collected, error) {
-	t, err := c.currentTerm()
+	t, err := k.currentTerm()
 	if err != nil {
 		return api.Collected{}, err
 	}
@@ -73,14 +63,14 @@ func (c *Coordinator) CollectGarbage(
 }
 
 // BucketRetention says how long the lake's store keeps what a collection has deleted.
-func (c *Coordinator) BucketRetention(ctx context.Context) api.BucketRetention {
-	return c.options.Collection.Retention(ctx)
+func (k *Keeper) BucketRetention(ctx context.Context) api.BucketRetention {
+	return k.options.Collection.Retention(ctx)
 }
 
 // collect deletes the keys of closed epochs that are unreferenced at one sequence after the epoch was closed (C18).
 // Such a key is garbage for ever, since Apply rejects any later command that names it. So collection needs no
 // coordination and no lock, and a deletion that is late, repeated or made by a deposed leader is harmless.
-func (t *term) collect(
+func (t *Term) collect(
 	ctx context.Context, options api.Collect, progress operations.ProgressFunc,
 ) (out api.Collected, err error) {
 	dryRun := options.DryRun
@@ -106,7 +96,7 @@ func (t *term) collect(
 		return out, err
 	}
 
-	staged, err := t.listStaged(ctx)
+	staged, err := t.ListStaged(ctx)
 	if err != nil {
 		return out, failed(err)
 	}
@@ -178,7 +168,7 @@ func (t *term) collect(
 		progress:  progress,
 	}
 
-	for _, kind := range objectKinds {
+	for _, kind := range ObjectKinds {
 		if err := sweeper.sweep(ctx, kind, &out); err != nil {
 			return out, failed(err)
 		}
@@ -194,7 +184,7 @@ func (t *term) collect(
 }
 
 // unpurgedDeletions returns the deletions whose bytes may still be in the lake.
-func (t *term) unpurgedDeletions() (deletions []state.Deletion) {
+func (t *Term) unpurgedDeletions() (deletions []state.Deletion) {
 	t.node.View(func(s *state.State) {
 		all, purged := s.Deletions()
 		deletions = slices.DeleteFunc(slices.Clone(all), func(d state.Deletion) bool { return d.Purged(purged) })
@@ -202,7 +192,7 @@ func (t *term) unpurgedDeletions() (deletions []state.Deletion) {
 	return deletions
 }
 
-// PurgedView is an optional extension of [View]. Package analytics implements it.
+// PurgedView is the node's view, as far as a purge needs it. Package analytics implements it.
 type PurgedView interface {
 	// WaitPurged waits until the view has applied a sequence, and has removed the files that keep purged data.
 	WaitPurged(ctx context.Context, sequence uint64) error
@@ -210,62 +200,18 @@ type PurgedView interface {
 
 // awaitView waits until this node's view has followed all purges. A stalled view does not fail the collection: it
 // removes its files when it recovers.
-func (t *term) awaitView(ctx context.Context) {
-	if view, ok := t.options.View.(PurgedView); ok {
-		if err := view.WaitPurged(ctx, t.node.Sequence()); err != nil && ctx.Err() == nil {
-			t.log.Warn("the view has not followed the purge yet", "error", err)
-		}
+func (t *Term) awaitView(ctx context.Context) {
+	if t.keeper.view == nil {
+		return
 	}
-}
-
-// importTimeout is how long an import may stage nothing before it counts as abandoned. Staged data is normally swept
-// by the import request, which in this case never came.
-const importTimeout = 24 * time.Hour
-
-// sweepAbandonedImports deletes the staged data of imports that have been idle for that long, and returns the number of
-// units.
-func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dryRun bool) (units int64, err error) {
-	select {
-	case t.coordinator.importSlot <- struct{}{}:
-		defer func() { <-t.coordinator.importSlot }()
-	default:
-		return 0, nil // an import is running
+	if err := t.keeper.view.WaitPurged(ctx, t.node.Sequence()); err != nil && ctx.Err() == nil {
+		t.log.Warn("the view has not followed the purge yet", "error", err)
 	}
-
-	staged, err := t.options.Staging.StagedUnits(ctx, api.ImportWorker)
-	if err != nil {
-		return 0, err
-	}
-
-	// An import is idle only if none of its units was staged recently.
-	latest := make(map[string]time.Time) // by dataset
-	for _, u := range staged {
-		stagedAt, err := t.options.Collection.StagedAt(ctx, api.ImportWorker, u.ID())
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return 0, err
-		}
-		if stagedAt.After(latest[u.Campaign]) {
-			latest[u.Campaign] = stagedAt
-		}
-	}
-
-	for _, u := range staged {
-		if time.Since(latest[u.Campaign]) < idle {
-			continue
-		}
-		if !dryRun {
-			if err := t.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()); err != nil {
-				return units, err
-			}
-		}
-		units++
-	}
-	return units, nil
 }
 
 // liveKeys returns the keys that must not be deleted: kept are those that the state references, and pinned those that
 // the snapshots in the lake reference. It removes outdated snapshots, and notes in out at which sequence it read the state.
-func (t *term) liveKeys(
+func (t *Term) liveKeys(
 	ctx context.Context, out *api.Collected, aside setAside,
 ) (kept, pinned map[string]bool, err error) {
 	cache := packLists{}
@@ -316,7 +262,7 @@ func (c packLists) packs(
 }
 
 // listableKeys returns every key that an unreadable object might list.
-func (t *term) listableKeys(ctx context.Context) (keys []string, _ error) {
+func (t *Term) listableKeys(ctx context.Context) (keys []string, _ error) {
 	for _, kind := range []string{"packs", "manifests"} {
 		for object, err := range t.options.Collection.Objects(ctx, kind, t.node.Epoch()) {
 			if err != nil {
@@ -334,7 +280,7 @@ var errObjectLost = errors.New("lost object")
 // referencedKeys returns the keys that are live at one sequence: those referenced by state, and the packs that
 // referenced objects list. Voided rows count too: their packs stay until a compaction drops the rows. view gives access
 // to the state. If an object vanishes while it is being read, the search starts again from a newer state.
-func (t *term) referencedKeys(
+func (t *Term) referencedKeys(
 	ctx context.Context, view func(func(*state.State)), cache packLists, aside setAside,
 ) (kept map[string]bool, sequence uint64, err error) {
 	for {

@@ -1,4 +1,4 @@
-package coordinator
+package publishing
 
 import (
 	"bufio"
@@ -69,7 +69,7 @@ func (i *importJob) readRows(ctx context.Context, n int, first uint64) ([]api.Im
 	}
 
 	// The staged file must be the one that the request describes by its digest.
-	in, size, err := i.t.options.Staging.OpenStaged(ctx, api.ImportWorker, id, api.ImportRows)
+	in, size, err := i.publisher.options.Staging.OpenStaged(ctx, api.ImportWorker, id, api.ImportRows)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, i.unitMissingError(id)
 	}

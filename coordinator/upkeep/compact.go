@@ -1,4 +1,4 @@
-package coordinator
+package upkeep
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -22,12 +21,12 @@ type Merger interface {
 	Merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, taken int, err error)
 }
 
-// compactEvery is how often the leader looks for parts to merge.
-const compactEvery = 2 * time.Second
+// CompactEvery is how often the leader looks for parts to merge.
+const CompactEvery = 2 * time.Second
 
 // compact merges adjacent small parts (C21).
-func (t *term) compact(ctx context.Context) error {
-	ticker := time.NewTicker(compactEvery)
+func (t *Term) compact(ctx context.Context) error {
+	ticker := time.NewTicker(CompactEvery)
 	defer ticker.Stop()
 
 	c := &compaction{t: t, unmergeable: make(map[uint64]bool), damaged: make(map[uint64]bool)}
@@ -54,7 +53,7 @@ func (t *term) compact(ctx context.Context) error {
 
 // compaction is the compactor's state for one term.
 type compaction struct {
-	t *term
+	t *Term
 	// idleSequence is the last sequence at which there was nothing to merge.
 	idleSequence uint64
 	// unmergeable marks the parts that the Merger cannot join with their successor. It and damaged are keyed by a
@@ -123,7 +122,7 @@ func (c *compaction) step(ctx context.Context) (progressed bool, err error) {
 
 // merge replaces the longest compatible prefix of run by one part, and returns the prefix's length. A purge replaces
 // packs by copies (C35). updatePackKeys allows rewriting a single part that has no void rows, so that it names them.
-func (t *term) merge(
+func (t *Term) merge(
 	ctx context.Context, run []loop.Added, updatePackKeys bool,
 ) (event state.Event, taken int, err error) {
 	event, err = t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
@@ -140,7 +139,7 @@ func (t *term) merge(
 		for _, input := range run[:taken] {
 			command.Inputs = append(command.Inputs, state.Compacting{
 				Reference: input.Reference,
-				Void:      indicesOfRows(input.Part.Void),
+				Void:      state.IndicesOfRows(input.Part.Void),
 			})
 		}
 		return state.Command{Compact: &command}, nil
@@ -149,13 +148,8 @@ func (t *term) merge(
 	return event, taken, err
 }
 
-// indicesOfRows converts row numbers to the set that commands use.
-func indicesOfRows(rows []uint32) state.Indices {
-	return state.IndicesOf(lists.Map(rows, func(row uint32) uint64 { return uint64(row) })...)
-}
-
 // lockParts stops others from replacing parts, which would move their rows, until unlock is called.
-func (t *term) lockParts(ctx context.Context) (unlock func(), err error) {
+func (t *Term) lockParts(ctx context.Context) (unlock func(), err error) {
 	if !wait.Send(ctx, t.partsLock, struct{}{}) {
 		return nil, context.Cause(ctx)
 	}

@@ -1,4 +1,4 @@
-package coordinator
+package upkeep
 
 import (
 	"context"
@@ -68,8 +68,8 @@ type marker struct {
 }
 
 // LakeConflict says why this leader deletes nothing from the lake, or returns "".
-func (c *Coordinator) LakeConflict() string {
-	t, err := c.currentTerm()
+func (k *Keeper) LakeConflict() string {
+	t, err := k.currentTerm()
 	if err != nil {
 		return ""
 	}
@@ -78,7 +78,7 @@ func (c *Coordinator) LakeConflict() string {
 }
 
 // keepMark keeps the leader's mark current until the term ends.
-func (t *term) keepMark(ctx context.Context) error {
+func (t *Term) keepMark(ctx context.Context) error {
 	var lastListedAt time.Time
 	var failing bool // only the first of consecutive failures is logged
 	for {
@@ -110,10 +110,10 @@ func (t *term) keepMark(ctx context.Context) error {
 }
 
 // markName includes the cluster's ID, so that a restored cluster ignores the marks of the one that it replaces.
-func (t *term) markName(tenure string) string { return t.node.Cluster() + "." + tenure }
+func (t *Term) markName(tenure string) string { return t.node.Cluster() + "." + tenure }
 
 // updateMark writes the leader's position to the lake, if it has changed.
-func (t *term) updateMark(ctx context.Context) error {
+func (t *Term) updateMark(ctx context.Context) error {
 	m := &t.marker
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -166,7 +166,7 @@ func (t *term) updateMark(ctx context.Context) error {
 
 // markEarlierRelease runs once, at the upgrade from a release that writes no marks. If another server seems to have
 // continued this history, it writes a foreign mark on that server's behalf.
-func (t *term) markEarlierRelease(ctx context.Context) error {
+func (t *Term) markEarlierRelease(ctx context.Context) error {
 	// last is the last change before this term. It stays empty if the upgrade is over or the history is empty.
 	var last []loop.Change
 	var alone bool
@@ -217,7 +217,7 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 
 // verifyMarks returns the names of the cluster's marks, or a conflict if one is foreign. It updates
 // marker.problem.
-func (t *term) verifyMarks(ctx context.Context) ([]string, error) {
+func (t *Term) verifyMarks(ctx context.Context) ([]string, error) {
 	prefix := t.markName("")
 	names, err := t.options.Marks.Marks(ctx, prefix)
 	if err != nil {
@@ -256,7 +256,7 @@ func (t *term) verifyMarks(ctx context.Context) ([]string, error) {
 
 // claimLake returns an error unless the leader's mark is current and no mark is foreign. It removes the marks of
 // earlier tenures.
-func (t *term) claimLake(ctx context.Context) error {
+func (t *Term) claimLake(ctx context.Context) error {
 	if t.options.Marks == nil {
 		return nil
 	}
@@ -278,7 +278,7 @@ func (t *term) claimLake(ctx context.Context) error {
 }
 
 // confirmOwnership is claimLake for a caller that is about to delete: it also waits out takeoverWait.
-func (t *term) confirmOwnership(ctx context.Context) error {
+func (t *Term) confirmOwnership(ctx context.Context) error {
 	for {
 		began := time.Now()
 		if err := t.claimLake(ctx); err != nil {

@@ -1,8 +1,7 @@
-package coordinator
+package upkeep
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -17,7 +16,7 @@ import (
 // packs and parts without that data (rewrite), the collection deletes the originals, and the purge then tells the state
 // (record). An object that cannot be rewritten is set aside, so that it does not block the others.
 type purge struct {
-	t         *term
+	t         *Term
 	deletions []state.Deletion
 	// hasErasure is set if one of the deletions erases individual samples.
 	hasErasure bool
@@ -114,26 +113,15 @@ func (p *purge) record(ctx context.Context, kept map[string]bool) error {
 	return nil
 }
 
-// sweepCopies removes staged data that may be a copy of an erased sample: the units of which some index is settled,
-// and the files of imports that have been idle for that long. A worker or an importer that is alive stages them again.
-// It also interrupts the judging of erased deliveries.
-func (t *term) sweepCopies(ctx context.Context, idle time.Duration) error {
-	t.interruptErased()
-	staged, err := t.listStaged(ctx)
-	_, _, sweepErr := t.sweepSettled(ctx, staged, true /* partly */, false /* dryRun */)
-	_, importsErr := t.sweepAbandonedImports(ctx, idle, false /* dryRun */)
-	return errors.Join(err, sweepErr, importsErr)
-}
-
 // UnusedRanges returns, by campaign, where the lake holds samples that no row and no dataset version refers to: those
 // that were withdrawn before they were published, and second copies. whole includes the packs that have no other
 // sample. Once a pack's epoch is closed, nothing can refer to such a sample again (C18).
-func (c *Coordinator) UnusedRanges(
+func (k *Keeper) UnusedRanges(
 	ctx context.Context, lastEpoch uint64, whole bool,
 ) (map[string][]loop.Address, error) {
 	var parts []loop.Part
-	c.node.View(func(s *state.State) { parts = s.SampleLists() })
-	return c.options.Collection.UnusedRanges(ctx, parts, lastEpoch, whole)
+	k.node.View(func(s *state.State) { parts = s.SampleLists() })
+	return k.options.Collection.UnusedRanges(ctx, parts, lastEpoch, whole)
 }
 
 // erasePacks rewrites the packs that have erased samples or deleted assets. After an erasure, it also removes all
@@ -146,7 +134,7 @@ func (p *purge) erasePacks(ctx context.Context) error {
 	ranges := map[string][]loop.Address{}
 	if p.hasErasure {
 		const wholePacks = false // the collection deletes a pack that has no sample in use
-		found, err := t.coordinator.UnusedRanges(ctx, p.lastEpoch, wholePacks)
+		found, err := t.keeper.UnusedRanges(ctx, p.lastEpoch, wholePacks)
 		if err := p.aside.add(ctx, "the unused samples", err); err != nil {
 			return err
 		}
@@ -267,4 +255,24 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, checkPacks bo
 		_, _, err = t.merge(ctx, []loop.Added{part}, evenWithoutVoidRows) // merging one part rewrites it
 	}
 	return p.aside.add(ctx, part.Part.Object.Key, err)
+}
+
+// rewriteIndexes removes the fingerprints of erased samples from the indexes of duplicates. It removes those of all
+// withdrawn samples, which may be about the same person.
+func (p *purge) rewriteIndexes(ctx context.Context) error {
+	if !p.hasErasure {
+		return nil
+	}
+
+	var campaigns []state.Campaign
+	p.t.node.View(func(s *state.State) { campaigns = s.Campaigns() })
+	for i := range campaigns {
+		if campaigns[i].LastRevoke == 0 {
+			continue
+		}
+		if err := p.t.leader.DropWithdrawn(ctx, campaigns[i].Campaign.Name); err != nil {
+			return err
+		}
+	}
+	return nil
 }

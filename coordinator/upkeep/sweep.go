@@ -1,4 +1,4 @@
-package coordinator
+package upkeep
 
 import (
 	"context"
@@ -53,7 +53,7 @@ func (s setAside) err() error {
 
 // sweeper deletes the objects of closed epochs that nothing references.
 type sweeper struct {
-	t *term
+	t *Term
 	// kept are the keys that the state references, and pinned those that snapshots in the lake reference.
 	kept, pinned map[string]bool
 	// lastEpoch is the last closed epoch; the next one is open.

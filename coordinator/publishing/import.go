@@ -1,4 +1,4 @@
-package coordinator
+package publishing
 
 import (
 	"cmp"
@@ -48,15 +48,11 @@ type ImportResult struct {
 //
 // The client has uploaded the samples beforehand, in units, as if it were a worker named api.ImportWorker. Each unit
 // has the samples' bytes, and a file rows.ndjson that describes them.
-func (c *Coordinator) Import(
+func (p *Publisher) Import(
 	ctx context.Context, name, privateTo string, body *api.Import, loadErased ErasedExamples,
 	progress operations.ProgressFunc,
 ) (out ImportResult, err error) {
-	t, err := c.currentTerm()
-	if err != nil {
-		return out, err
-	}
-	if err := t.checkDatasetName(name); err != nil {
+	if err := p.checkRequest(name); err != nil {
 		return out, err
 	}
 
@@ -72,14 +68,14 @@ func (c *Coordinator) Import(
 
 	// Imports run one at a time, to bound their memory.
 	select {
-	case c.importSlot <- struct{}{}:
-		defer func() { <-c.importSlot }()
+	case p.importSlot <- struct{}{}:
+		defer func() { <-p.importSlot }()
 	case <-ctx.Done():
 		return out, ctx.Err()
 	}
 
 	job := &importJob{
-		t:          t,
+		publisher:  p,
 		name:       name,
 		privateTo:  privateTo,
 		domain:     domain,
@@ -159,7 +155,7 @@ func CheckAccuracy(n *replica.Node, space, evalSet string, examples []string) (e
 // ImportPacked creates a dataset version from samples whose bytes are in the lake already, in packs of the given epoch
 // or in packs that are referenced. The first rows may be samples of the latest version, in the order of their names,
 // which the new version then shares. It completes the command with those, the others' parts, and the manifest.
-func (c *Coordinator) ImportPacked(
+func (p *Publisher) ImportPacked(
 	ctx context.Context, command state.Import, epoch uint64, space *loop.Space, rows []loop.SampleRow,
 ) (version int, err error) {
 	var kept []loop.Name
@@ -169,18 +165,18 @@ func (c *Coordinator) ImportPacked(
 	command.Kept = state.SelectionOf(kept)
 
 	for part := range slices.Chunk(rows[len(kept):], importPartRows) {
-		object, err := c.options.Parts.WriteSamples(ctx, epoch, space, part)
+		object, err := p.options.Parts.WriteSamples(ctx, epoch, space, part)
 		if err != nil {
 			return 0, err
 		}
 		command.Samples = append(command.Samples, object)
 	}
 
-	if err := c.writeImportManifest(ctx, &command, epoch, rows); err != nil {
+	if err := p.writeImportManifest(ctx, &command, epoch, rows); err != nil {
 		return 0, err
 	}
 
-	event, err := c.node.Propose(ctx, state.Command{Import: &command})
+	event, err := p.node.Propose(ctx, state.Command{Import: &command})
 	if err != nil {
 		return 0, err
 	}
@@ -189,7 +185,7 @@ func (c *Coordinator) ImportPacked(
 
 // writeImportManifest records the manifest and the addresses of the rows in the command. It writes deltas if an earlier
 // version has some of the samples (C26).
-func (c *Coordinator) writeImportManifest(
+func (p *Publisher) writeImportManifest(
 	ctx context.Context, command *state.Import, epoch uint64, rows []loop.SampleRow,
 ) error {
 	rowsOf := func(selection []state.Selected) iter.Seq2[loop.ManifestRow, loop.Address] {
@@ -204,7 +200,7 @@ func (c *Coordinator) writeImportManifest(
 		}
 	}
 
-	snapshot, err := c.node.Snapshot()
+	snapshot, err := p.node.Snapshot()
 	if err != nil {
 		return err
 	}
@@ -213,7 +209,7 @@ func (c *Coordinator) writeImportManifest(
 	base, baseVersion := snapshot.DeltaBase(&state.Publish{Name: command.Name, Version: command.ExpectedLatest + 1})
 	copies, fresh := base.Difference(selection)
 
-	if deltas, ok := c.options.Parts.(DeltaWriter); ok && len(copies) > 0 {
+	if deltas, ok := p.options.Parts.(DeltaWriter); ok && len(copies) > 0 {
 		var stored bool
 		command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch,
 			base.Manifest.Key, base.Addresses.Key, command.Name, count, copies, rowsOf(fresh))
@@ -228,14 +224,14 @@ func (c *Coordinator) writeImportManifest(
 		}
 	}
 
-	command.Manifest, command.Addresses, err = c.options.Parts.WriteManifest(ctx,
+	command.Manifest, command.Addresses, err = p.options.Parts.WriteManifest(ctx,
 		epoch, command.Name, count, rowsOf(selection))
 	return err
 }
 
 // importJob is the state of one import.
 type importJob struct {
-	t           *term
+	publisher   *Publisher
 	name        string
 	privateTo   string // see [state.Import]
 	domain      sample.Domain
@@ -258,7 +254,7 @@ type importJob struct {
 func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created bool, err error) {
 	var latest state.DatasetVersion
 	var lastNumber int // unlike latest.Version, it counts deleted versions, whose numbers are never used again
-	i.t.node.View(func(s *state.State) {
+	i.publisher.node.View(func(s *state.State) {
 		lastNumber = s.LastVersion(i.name)
 		space, _ := s.Space(i.body.Space, 0)
 		i.space = space.Space
@@ -294,7 +290,7 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 	}
 
 	// A later erasure closes this epoch, so the command is then stale, and the next attempt sees the erasure.
-	epoch := i.t.node.Epoch()
+	epoch := i.publisher.node.Epoch()
 	if err := i.findErased(ctx); err != nil {
 		return out, false, err
 	}
@@ -314,15 +310,15 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 		return out, false, err
 	}
 
-	event, err := i.t.node.Propose(ctx, state.Command{Import: &command})
+	event, err := i.publisher.node.Propose(ctx, state.Command{Import: &command})
 	if err != nil {
 		return out, false, fmt.Errorf("import %s: %w", i.name, err)
 	}
 
 	published := event.(state.Published)
 	var version state.DatasetVersion
-	i.t.node.View(func(s *state.State) { version, _ = s.Dataset(i.name, published.Version) })
-	i.t.log.Info("imported", "dataset", humanize.Versioned(i.name, version.Version), "samples", version.Samples)
+	i.publisher.node.View(func(s *state.State) { version, _ = s.Dataset(i.name, published.Version) })
+	i.publisher.log.Info("imported", "dataset", humanize.Versioned(i.name, version.Version), "samples", version.Samples)
 	return version, !published.Duplicate, nil
 }
 
@@ -347,7 +343,7 @@ func (i *importJob) pack(ctx context.Context, epoch uint64, samples int64, comma
 			return nil
 		}
 
-		object, err := i.t.options.Parts.WriteSamples(ctx, epoch, i.space, rows)
+		object, err := i.publisher.options.Parts.WriteSamples(ctx, epoch, i.space, rows)
 		if err != nil {
 			return err
 		}
@@ -390,7 +386,7 @@ func (i *importJob) pack(ctx context.Context, epoch uint64, samples int64, comma
 	}
 
 	var err error
-	command.Manifest, command.Addresses, err = i.t.options.Parts.WriteManifest(ctx,
+	command.Manifest, command.Addresses, err = i.publisher.options.Parts.WriteManifest(ctx,
 		epoch, i.name, samples, manifestRows)
 	if err := cmp.Or(iterErr, err); err != nil {
 		return fmt.Errorf("import %s: %w", i.name, err)
@@ -426,7 +422,7 @@ func (i *importJob) packUnit(
 		offset += importRows[j].Bytes
 	}
 
-	judged, err := i.t.options.Gates.Import(ctx, epoch, d, i.omitted, packed)
+	judged, err := i.publisher.options.Packer.Import(ctx, epoch, d, i.omitted, packed)
 	if errors.Is(err, loop.ErrStagingGone) {
 		return nil, i.unitMissingError(d.Unit.ID())
 	}
@@ -434,8 +430,8 @@ func (i *importJob) packUnit(
 		return nil, err
 	}
 
-	for _, p := range judged.Packs {
-		command.Packs = append(command.Packs, p.Key)
+	for _, pack := range judged.Packs {
+		command.Packs = append(command.Packs, pack.Key)
 	}
 
 	// Add what only the request knows. An import's version number takes the place of the round.
@@ -459,13 +455,13 @@ func (i *importJob) packUnit(
 // sweep removes everything that was ever staged for this dataset. If that fails, the next
 // import sweeps again.
 func (i *importJob) sweep(ctx context.Context) {
-	units, err := i.t.options.Staging.StagedUnits(ctx, api.ImportWorker)
+	units, err := i.publisher.options.Staging.StagedUnits(ctx, api.ImportWorker)
 	for _, u := range units {
 		if u.Campaign == i.name {
-			err = errors.Join(err, i.t.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()))
+			err = errors.Join(err, i.publisher.options.Staging.Sweep(ctx, api.ImportWorker, u.ID()))
 		}
 	}
 	if err != nil {
-		i.t.log.Warn("cannot delete an import's staged data", "dataset", i.name, "error", err)
+		i.publisher.log.Warn("cannot delete an import's staged data", "dataset", i.name, "error", err)
 	}
 }

@@ -1,4 +1,4 @@
-package coordinator
+package publishing
 
 import (
 	"context"
@@ -51,7 +51,7 @@ func (i *importJob) findErased(ctx context.Context) error {
 
 func (i *importJob) findErasedInUnit(ctx context.Context, gone *erased.Set, first uint64, rows []api.ImportRow) error {
 	id := api.ImportedUnit(i.name, i.domain, first, len(rows)).ID()
-	bundle, _, err := i.t.options.Staging.OpenStaged(ctx, api.ImportWorker, id, loop.Bundle)
+	bundle, _, err := i.publisher.options.Staging.OpenStaged(ctx, api.ImportWorker, id, loop.Bundle)
 	if errors.Is(err, fs.ErrNotExist) {
 		return i.unitMissingError(id)
 	}

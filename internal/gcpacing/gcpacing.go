@@ -1,4 +1,5 @@
-package coordinator
+// Package gcpacing adapts Go's garbage collector to a process's rate of allocation.
+package gcpacing
 
 import (
 	"context"
@@ -20,11 +21,11 @@ const (
 	ProjectGarbage = 256 << 20
 )
 
-// TuneGC tunes Go's garbage collector to the allocation rate until ctx ends, unless GOGC is set. It is meant for
+// Run tunes Go's garbage collector to the allocation rate until ctx ends, unless GOGC is set. It is meant for
 // a process that is mainly a coordinator. A busy one allocates quickly on a small live heap: by default the collector
 // would run several times a second, each time shrinking the stacks of thousands of worker goroutines, which grow again
 // with the next frame. An idle one would keep as much headroom as it has live heap.
-func TuneGC(ctx context.Context, maxGarbageBytes uint64) error {
+func Run(ctx context.Context, maxGarbageBytes uint64) error {
 	if os.Getenv("GOGC") != "" {
 		<-ctx.Done()
 		return nil

@@ -1,4 +1,4 @@
-package coordinator
+package upkeep
 
 import (
 	"context"
@@ -37,7 +37,7 @@ type Snapshots interface {
 }
 
 // snapshotPeriodically stores a snapshot at every interval, and also at the start of the term if the latest is overdue.
-func (t *term) snapshotPeriodically(ctx context.Context) error {
+func (t *Term) snapshotPeriodically(ctx context.Context) error {
 	m := t.options.Maintenance
 	stored, err := t.options.Snapshots.Snapshots(ctx)
 	firstWithin := m.SnapshotEvery
@@ -51,33 +51,33 @@ func (t *term) snapshotPeriodically(ctx context.Context) error {
 
 // StoreLastSnapshot stores a periodic snapshot before a leader stops, if data has changed during its term. A project's
 // server rarely runs until the next one is due.
-func (c *Coordinator) StoreLastSnapshot(ctx context.Context) error {
-	t, err := c.currentTerm()
-	if err != nil || c.options.Snapshots == nil || c.options.Maintenance.SnapshotEvery == 0 {
+func (k *Keeper) StoreLastSnapshot(ctx context.Context) error {
+	t, err := k.currentTerm()
+	if err != nil || k.options.Snapshots == nil || k.options.Maintenance.SnapshotEvery == 0 {
 		return nil //nolint:nilerr // only a leader takes snapshots
 	}
 
 	var hasChanged bool
-	c.node.View(func(s *state.State) { hasChanged = s.Sequence() > t.startSequence })
+	k.node.View(func(s *state.State) { hasChanged = s.Sequence() > t.startSequence })
 	if !hasChanged {
 		return nil
 	}
-	return t.snapshot(ctx, c.options.Maintenance.SnapshotsKept)
+	return t.snapshot(ctx, k.options.Maintenance.SnapshotsKept)
 }
 
 // SaveSnapshot returns a snapshot for a user's file. A copy in the lake keeps the objects that the file needs.
-func (c *Coordinator) SaveSnapshot(ctx context.Context) (encode func(io.Writer) error, _ error) {
-	c.snapshotMu.Lock()
-	defer c.snapshotMu.Unlock()
+func (k *Keeper) SaveSnapshot(ctx context.Context) (encode func(io.Writer) error, _ error) {
+	k.snapshotMu.Lock()
+	defer k.snapshotMu.Unlock()
 
-	snapshot, err := c.node.Snapshot()
+	snapshot, err := k.node.Snapshot()
 	if err != nil {
 		return nil, err
 	}
-	if c.options.SavedSnapshots == nil {
+	if k.options.SavedSnapshots == nil {
 		return snapshot.Encode, nil
 	}
-	return snapshot.Encode, putSnapshot(ctx, c.options.SavedSnapshots, time.Now(), snapshot)
+	return snapshot.Encode, putSnapshot(ctx, k.options.SavedSnapshots, time.Now(), snapshot)
 }
 
 // putSnapshot is the only way in which the state reaches the lake (C38).
@@ -87,7 +87,7 @@ func putSnapshot(ctx context.Context, store Snapshots, at time.Time, snapshot *s
 
 // removeStoredCredentials rewrites the snapshots in which releases up to 0.8 have stored credentials. It runs in every
 // term, because such a release may have led the previous one. It retries until it has read every snapshot.
-func (t *term) removeStoredCredentials(ctx context.Context) error {
+func (t *Term) removeStoredCredentials(ctx context.Context) error {
 	var mayHaveHadWebhooks bool
 	t.node.View(func(s *state.State) { mayHaveHadWebhooks = s.ConfigVersion() > 0 })
 	if !mayHaveHadWebhooks {
@@ -114,9 +114,9 @@ func (t *term) removeStoredCredentials(ctx context.Context) error {
 }
 
 // removeCredentials rewrites one snapshot, if it has credentials. The lock keeps it from bringing back a deleted one.
-func (t *term) removeCredentials(ctx context.Context, store Snapshots, at time.Time) error {
-	t.coordinator.snapshotMu.Lock()
-	defer t.coordinator.snapshotMu.Unlock()
+func (t *Term) removeCredentials(ctx context.Context, store Snapshots, at time.Time) error {
+	t.keeper.snapshotMu.Lock()
+	defer t.keeper.snapshotMu.Unlock()
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -139,9 +139,9 @@ func (t *term) removeCredentials(ctx context.Context, store Snapshots, at time.T
 }
 
 // snapshot stores the state in the lake, and then deletes all but the newest keep snapshots (C38).
-func (t *term) snapshot(ctx context.Context, keep int) error {
-	t.coordinator.snapshotMu.Lock()
-	defer t.coordinator.snapshotMu.Unlock()
+func (t *Term) snapshot(ctx context.Context, keep int) error {
+	t.keeper.snapshotMu.Lock()
+	defer t.keeper.snapshotMu.Unlock()
 	defer t.options.OnMaintenance()
 
 	// A leader that runs on an outdated copy of the data directory must store nothing, because a restore would take its
@@ -181,18 +181,18 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 // storedSnapshots lists the snapshots of a store, which may be nil, newest first. It first waits for any snapshot that is
 // being written. So a snapshot that is missing from the list will be taken later, from a state that is newer than this
 // call.
-func (t *term) storedSnapshots(ctx context.Context, store Snapshots) ([]time.Time, error) {
+func (t *Term) storedSnapshots(ctx context.Context, store Snapshots) ([]time.Time, error) {
 	if store == nil {
 		return nil, nil
 	}
-	t.coordinator.snapshotMu.Lock()
-	defer t.coordinator.snapshotMu.Unlock()
+	t.keeper.snapshotMu.Lock()
+	defer t.keeper.snapshotMu.Unlock()
 	return store.Snapshots(ctx)
 }
 
 // currentSnapshots returns the periodic snapshots that a collection keeps: all of them or, if one has data that was
 // deleted or has expired, only a new one. A dry run changes nothing.
-func (t *term) currentSnapshots(ctx context.Context, dryRun bool) ([]time.Time, error) {
+func (t *Term) currentSnapshots(ctx context.Context, dryRun bool) ([]time.Time, error) {
 	store := t.options.Snapshots
 	stored, err := t.storedSnapshots(ctx, store)
 	if err != nil || len(stored) == 0 {
@@ -216,7 +216,7 @@ func (t *term) currentSnapshots(ctx context.Context, dryRun bool) ([]time.Time, 
 
 // currentSavedSnapshots deletes the saved snapshots that are too old or have erased data, unless dryRun is set. It
 // returns the others, and the number of those that go before their time.
-func (t *term) currentSavedSnapshots(ctx context.Context, dryRun bool) (kept []time.Time, early int, _ error) {
+func (t *Term) currentSavedSnapshots(ctx context.Context, dryRun bool) (kept []time.Time, early int, _ error) {
 	store := t.options.SavedSnapshots
 	stored, err := t.storedSnapshots(ctx, store)
 	if err != nil {
@@ -233,9 +233,9 @@ func (t *term) currentSavedSnapshots(ctx context.Context, dryRun bool) (kept []t
 			continue
 		}
 		if !dryRun {
-			t.coordinator.snapshotMu.Lock() // see removeCredentials
+			t.keeper.snapshotMu.Lock() // see removeCredentials
 			err = errors.Join(err, store.DeleteSnapshot(ctx, at))
-			t.coordinator.snapshotMu.Unlock()
+			t.keeper.snapshotMu.Unlock()
 		}
 	}
 	if early > 0 && !dryRun {
@@ -245,7 +245,7 @@ func (t *term) currentSavedSnapshots(ctx context.Context, dryRun bool) (kept []t
 }
 
 // mayHaveDeleted reports whether a snapshot of a time may reference the data of a deletion that counts.
-func (t *term) mayHaveDeleted(at time.Time, counts func(*state.Deletion) bool) (found bool) {
+func (t *Term) mayHaveDeleted(at time.Time, counts func(*state.Deletion) bool) (found bool) {
 	t.node.View(func(s *state.State) {
 		all, purged := s.Deletions()
 		found = lists.Find(all, func(d *state.Deletion) bool {
@@ -256,7 +256,7 @@ func (t *term) mayHaveDeleted(at time.Time, counts func(*state.Deletion) bool) (
 }
 
 // hasExpiredRounds reports whether a periodic snapshot keeps the samples of a round that has expired since (C50).
-func (t *term) hasExpiredRounds(ctx context.Context, at time.Time) bool {
+func (t *Term) hasExpiredRounds(ctx context.Context, at time.Time) bool {
 	var expired map[string]int
 	t.node.View(func(s *state.State) { expired = s.ExpiredRounds() })
 	if len(expired) == 0 {
@@ -273,7 +273,7 @@ func (t *term) hasExpiredRounds(ctx context.Context, at time.Time) bool {
 // the one that the caller read, and so references nothing that the caller takes for garbage.
 //
 // cache saves reading the objects that the state and the snapshots share again, and aside collects unreadable objects.
-func (t *term) pinnedKeys(
+func (t *Term) pinnedKeys(
 	ctx context.Context, store Snapshots, stored []time.Time, cache packLists, aside setAside,
 ) (map[string]bool, error) {
 	pinned := map[string]bool{}
@@ -316,9 +316,9 @@ func unreadableSnapshot(at time.Time, cause error) error {
 }
 
 // OldestSnapshot returns the time of the oldest snapshot in the lake, or the zero time if there is none.
-func (c *Coordinator) OldestSnapshot(ctx context.Context) (time.Time, error) {
+func (k *Keeper) OldestSnapshot(ctx context.Context) (time.Time, error) {
 	var all []time.Time
-	for _, store := range []Snapshots{c.options.Snapshots, c.options.SavedSnapshots} {
+	for _, store := range []Snapshots{k.options.Snapshots, k.options.SavedSnapshots} {
 		if store == nil {
 			continue
 		}

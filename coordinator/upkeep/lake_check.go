@@ -1,4 +1,4 @@
-package coordinator
+package upkeep
 
 import (
 	"context"
@@ -74,8 +74,8 @@ func (c *lakeCheck) markSuspect() {
 }
 
 // LakeProblems returns the result of the latest check, and starts another if that is due. A follower reports nothing.
-func (c *Coordinator) LakeProblems() LakeProblems {
-	t, err := c.currentTerm()
+func (k *Keeper) LakeProblems() LakeProblems {
+	t, err := k.currentTerm()
 	if err != nil {
 		return LakeProblems{}
 	}
@@ -101,7 +101,7 @@ func (c *Coordinator) LakeProblems() LakeProblems {
 }
 
 // checkLake runs a check. If that fails, as during an outage of the store, the previous result stands.
-func (t *term) checkLake(ctx context.Context) {
+func (t *Term) checkLake(ctx context.Context) {
 	began := time.Now()
 	missing, missingErr := t.findMissing(ctx)
 	backups, backupsErr := t.describeUnscheduledBackups(ctx)
@@ -125,14 +125,14 @@ func (t *term) checkLake(ctx context.Context) {
 }
 
 // findMissing returns the keys of the objects that the state needs and the lake lacks, sorted.
-func (t *term) findMissing(ctx context.Context) ([]string, error) {
+func (t *Term) findMissing(ctx context.Context) ([]string, error) {
 	cache := packLists{}
 	missing, err := t.neededKeys(ctx, cache)
 	if err != nil || len(missing) == 0 {
 		return nil, err
 	}
 
-	for _, kind := range objectKinds {
+	for _, kind := range ObjectKinds {
 		for object, err := range t.options.Collection.Objects(ctx, kind, t.node.Epoch()) {
 			if err != nil {
 				return nil, err
@@ -150,7 +150,7 @@ func (t *term) findMissing(ctx context.Context) ([]string, error) {
 }
 
 // neededKeys returns the keys that must exist. If a list of packs is lost, they are those that the state names itself.
-func (t *term) neededKeys(ctx context.Context, cache packLists) (map[string]bool, error) {
+func (t *Term) neededKeys(ctx context.Context, cache packLists) (map[string]bool, error) {
 	keys, _, err := t.referencedKeys(ctx, t.node.View, cache, setAside{})
 	if errors.Is(err, errObjectLost) {
 		keys = map[string]bool{}
@@ -180,7 +180,7 @@ func describeMissing(keys []string) string {
 }
 
 // describeUnscheduledBackups returns a warning if the lake has snapshots, but this leader takes none.
-func (t *term) describeUnscheduledBackups(ctx context.Context) (string, error) {
+func (t *Term) describeUnscheduledBackups(ctx context.Context) (string, error) {
 	if t.options.Snapshots == nil || t.options.Maintenance.SnapshotEvery > 0 {
 		return "", nil
 	}

@@ -1,4 +1,4 @@
-package coordinator
+package publishing
 
 import (
 	"cmp"
@@ -11,10 +11,10 @@ import (
 	"hone/loop"
 )
 
-// writeManifest writes the manifest and the addresses of the samples that the command selects. It reads from the view
+// WriteManifest writes the manifest and the addresses of the samples that the command selects. It reads from the view
 // only the samples that an earlier version lacks (C26). space is the campaign's. The addresses say where in the packs
-// each sample's bytes are. writeManifest records both objects in the command.
-func (t *term) writeManifest(
+// each sample's bytes are. WriteManifest records both objects in the command.
+func (p *Publisher) WriteManifest(
 	ctx context.Context,
 	snapshot *state.Snapshot,
 	epoch uint64,
@@ -24,11 +24,11 @@ func (t *term) writeManifest(
 ) (err error) {
 	rows := int64(state.Count(command.Selection))
 	r := &selectionReader{
-		t:        t,
-		ctx:      ctx,
-		space:    space,
-		command:  command,
-		progress: progress,
+		publisher: p,
+		ctx:       ctx,
+		space:     space,
+		command:   command,
+		progress:  progress,
 	}
 
 	base, baseVersion := snapshot.DeltaBase(command)
@@ -36,12 +36,12 @@ func (t *term) writeManifest(
 	// If an earlier version shares samples with this one, copy their rows from its manifest, and read only the fresh
 	// ones. The versions of an evaluation set share no samples, so they are always written in full.
 	if copies, fresh := base.Difference(command.Selection); len(copies) > 0 {
-		if deltas, ok := t.options.Parts.(DeltaWriter); ok {
+		if deltas, ok := p.options.Parts.(DeltaWriter); ok {
 			var stored bool
 			r.selection = fresh
 			command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch,
 				base.Manifest.Key, base.Addresses.Key, command.Name, rows, copies, r.samples)
-			if stored && !t.defersDigest(command, rows-int64(state.Count(fresh))) {
+			if stored && !p.defersDigest(command, rows-int64(state.Count(fresh))) {
 				command.Manifest, stored, err = deltas.HashManifest(ctx, command.Manifest, command.Addresses.Key)
 			}
 
@@ -55,13 +55,13 @@ func (t *term) writeManifest(
 
 	// Write the whole manifest.
 	r.selection = command.Selection
-	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(ctx, epoch, command.Name, rows, r.samples)
+	command.Manifest, command.Addresses, err = p.options.Parts.WriteManifest(ctx, epoch, command.Name, rows, r.samples)
 	return cmp.Or(r.err, err)
 }
 
 // selectionReader reads selected samples of a command's campaign from the view.
 type selectionReader struct {
-	t         *term
+	publisher *Publisher
 	ctx       context.Context
 	space     string
 	command   *state.Publish
@@ -107,7 +107,7 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 			AtLeast:    r.command.Sequence,
 		}
 
-		for sample, err := range r.t.options.View.Committed(r.ctx, round, indices...) {
+		for sample, err := range r.publisher.options.View.Committed(r.ctx, round, indices...) {
 			r.err = err
 			if err != nil {
 				return

@@ -1,12 +1,10 @@
-package coordinator
+package upkeep
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
-	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
@@ -18,10 +16,10 @@ const deleteAttempts = 8
 
 // Delete applies the command that find returns, or only validates it in a dry run (C35). Compaction pauses meanwhile,
 // so that the rows stay where find has seen them. If the command is stale for another reason, find is called again.
-func (c *Coordinator) Delete(
+func (k *Keeper) Delete(
 	ctx context.Context, dryRun bool, find func() (*state.Delete, error),
 ) (d state.Deletion, err error) {
-	t, err := c.currentTerm()
+	t, err := k.currentTerm()
 	if err != nil {
 		return d, err
 	}
@@ -38,7 +36,7 @@ func (c *Coordinator) Delete(
 	for attempt := range deleteAttempts {
 		// A new dataset version makes the lookup stale. Others may publish faster than it runs, so they must now wait.
 		if attempt == 1 { // the first retry
-			resume = c.node.PausePublishing(ctx)
+			resume = k.node.PausePublishing(ctx)
 		}
 
 		var command *state.Delete
@@ -49,10 +47,10 @@ func (c *Coordinator) Delete(
 
 		// Validate the command before proposing it, which is all that a dry run does.
 		var rejection *state.Refused
-		c.node.View(func(s *state.State) { d, rejection = s.CheckDelete(command) })
+		k.node.View(func(s *state.State) { d, rejection = s.CheckDelete(command) })
 		if rejection != nil {
 			// Redact turns the rejection into an error that reveals nothing that the caller may not see.
-			err = c.node.Redact(ctx, &state.Command{Delete: command}, *rejection)
+			err = k.node.Redact(ctx, &state.Command{Delete: command}, *rejection)
 			if rejection.Reason == state.Stale {
 				continue
 			}
@@ -62,7 +60,7 @@ func (c *Coordinator) Delete(
 		}
 
 		var event state.Event
-		event, err = c.node.Propose(ctx, state.Command{Delete: command})
+		event, err = k.node.Propose(ctx, state.Command{Delete: command})
 		if errors.Is(err, replica.ErrStale) {
 			continue
 		} else if err != nil {
@@ -72,16 +70,15 @@ func (c *Coordinator) Delete(
 
 		d = event.(state.Deleted).Deletion
 		if d.Kind == state.DeleteRejected {
-			t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.RecountKept(d.Name) })
+			t.leader.RecountKept(d.Name)
 		}
-		// Staging may still have copies of the erased samples. An import's files are swept once idle for a minute.
 		if d.Kind == state.DeleteSamples {
-			if err := t.sweepCopies(ctx, time.Minute); err != nil {
-				c.log.WarnContext(ctx,
+			if err := t.SweepCopies(ctx); err != nil {
+				k.log.WarnContext(ctx,
 					"cannot sweep staging after an erasure; garbage collection will retry", "error", err)
 			}
 		}
-		c.log.InfoContext(ctx, "deleted", "deletion", d.Number, "kind", d.Kind,
+		k.log.InfoContext(ctx, "deleted", "deletion", d.Number, "kind", d.Kind,
 			"name", d.Name, "samples", d.Samples, "rows", d.Rows, "author", d.Author)
 		return d, nil
 	}
@@ -91,14 +88,14 @@ func (c *Coordinator) Delete(
 // TrackDeletion records a deletion request in the state before its work begins, so that an interrupted one stays listed
 // as unfinished (C35). Applying the deletion removes it from the list. If no deletion is applied, the caller calls
 // failed: with the error, or with nil if an earlier deletion has already done the work.
-func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(error), _ error) {
-	t, err := c.currentTerm()
+func (k *Keeper) TrackDeletion(request state.TrackDeletion) (failed func(error), _ error) {
+	t, err := k.currentTerm()
 	if err != nil {
 		return func(error) {}, err
 	}
 
 	// The term's context keeps these commands out of the audit log, which has the deletion itself.
-	event, err := c.node.Propose(t.ctx, state.Command{TrackDeletion: &request})
+	event, err := k.node.Propose(t.ctx, state.Command{TrackDeletion: &request})
 	return func(cause error) {
 		// A rejection ends a request that was made for the first time. It does not end a repeated request: the
 		// interrupted original may have had another condition, and stays unfinished.
@@ -107,7 +104,7 @@ func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(er
 		if cause == nil || (rejected && !event.(state.DeletionTracked).Repeated) {
 			end := request
 			end.Ended = true
-			_, _ = c.node.Propose(t.ctx, state.Command{TrackDeletion: &end}) // otherwise it stays listed
+			_, _ = k.node.Propose(t.ctx, state.Command{TrackDeletion: &end}) // otherwise it stays listed
 		}
 	}, err
 }

@@ -1,4 +1,4 @@
-package coordinator
+package publishing
 
 import (
 	"context"
@@ -16,23 +16,23 @@ import (
 // defaultDigestRows is the default of Options.DigestRows. Hashing that many takes about 0.1 s.
 const defaultDigestRows = 1 << 17
 
-// hashTimePerRow estimates how long computing a manifest's digest takes.
-const hashTimePerRow = time.Microsecond
+// HashTimePerRow estimates how long computing a manifest's digest takes.
+const HashTimePerRow = time.Microsecond
 
 // errDamagedManifest means that a version's manifest or addresses cannot be read from the lake.
 var errDamagedManifest = errors.New("damaged manifest")
 
 // CompleteDigest gives v the digest and size of its manifest, if it lacks them. The leader computes them once, even if
 // the caller gives up meanwhile, and records them. Another node keeps its result in memory.
-func (c *Coordinator) CompleteDigest(ctx context.Context, v *state.DatasetVersion) error {
+func (p *Publisher) CompleteDigest(ctx context.Context, v *state.DatasetVersion) error {
 	if !v.AwaitsDigest() {
 		return nil
 	}
-	if t, err := c.currentTerm(); err == nil {
-		ctx = t.ctx
+	if termCtx, err := p.options.TermContext(); err == nil {
+		ctx = termCtx
 	}
 
-	manifest, err, _ := c.hashing.Do(v.Manifest.Key, func() (any, error) { return c.computeDigest(ctx, v) })
+	manifest, err, _ := p.hashing.Do(v.Manifest.Key, func() (any, error) { return p.computeDigest(ctx, v) })
 	if err != nil {
 		return fmt.Errorf("compute the digest of %s@%d: %w", v.Name, v.Version, err)
 	}
@@ -40,62 +40,62 @@ func (c *Coordinator) CompleteDigest(ctx context.Context, v *state.DatasetVersio
 	return nil
 }
 
-func (c *Coordinator) computeDigest(ctx context.Context, v *state.DatasetVersion) (loop.Object, error) {
+func (p *Publisher) computeDigest(ctx context.Context, v *state.DatasetVersion) (loop.Object, error) {
 	var current state.DatasetVersion
-	c.node.View(func(s *state.State) { current, _ = s.Dataset(v.Name, v.Version) })
+	p.node.View(func(s *state.State) { current, _ = s.Dataset(v.Name, v.Version) })
 	if !current.Manifest.Digest.IsZero() {
 		return current.Manifest, nil
 	}
 
-	if known, ok := c.unrecordedDigests.Load(state.DatasetName{Name: v.Name, Version: v.Version}); ok {
-		return c.recordDigest(v, known.(loop.Object)), nil
+	if known, ok := p.unrecordedDigests.Load(state.DatasetName{Name: v.Name, Version: v.Version}); ok {
+		return p.recordDigest(v, known.(loop.Object)), nil
 	}
 
-	manifest, isIntact, err := c.options.Parts.(DeltaWriter).HashManifest(ctx, v.Manifest, v.Addresses.Key)
+	manifest, isIntact, err := p.options.Parts.(DeltaWriter).HashManifest(ctx, v.Manifest, v.Addresses.Key)
 	if err != nil {
 		return manifest, err
 	}
 	if !isIntact {
-		c.damagedManifests.Store(v.Campaign, true)
+		p.damagedManifests.Store(v.Campaign, true)
 		return manifest, fmt.Errorf("%w: %w", errDamagedManifest, loop.Conflict("lake",
 			"the manifest of %[1]s@%[2]d is missing or damaged; restore the lake's folder manifests, "+
 				"or run: hone dataset publish NAME --from %[1]s@%[2]d", v.Name, v.Version))
 	}
-	return c.recordDigest(v, manifest), nil
+	return p.recordDigest(v, manifest), nil
 }
 
 // recordDigest records a version's hashed manifest in the state or, if it cannot, in memory. It returns the manifest.
-func (c *Coordinator) recordDigest(v *state.DatasetVersion, manifest loop.Object) loop.Object {
-	t, err := c.currentTerm()
+func (p *Publisher) recordDigest(v *state.DatasetVersion, manifest loop.Object) loop.Object {
+	ctx, err := p.options.TermContext()
 	if err == nil {
 		command := &state.RecordDigest{Name: v.Name, Version: v.Version, Manifest: manifest}
-		_, err = c.node.Propose(t.ctx, state.Command{RecordDigest: command})
+		_, err = p.node.Propose(ctx, state.Command{RecordDigest: command})
 	}
 	if err != nil {
-		c.unrecordedDigests.Store(state.DatasetName{Name: v.Name, Version: v.Version}, manifest)
+		p.unrecordedDigests.Store(state.DatasetName{Name: v.Name, Version: v.Version}, manifest)
 	}
 	return manifest
 }
 
 // AddUnrecordedDigests completes the records of versions whose digests only this node knows.
-func (c *Coordinator) AddUnrecordedDigests(records []loop.DatasetRecord) {
+func (p *Publisher) AddUnrecordedDigests(records []loop.DatasetRecord) {
 	for i := range records {
 		r := &records[i]
 		if r.Manifest != "" {
 			continue
 		}
-		if known, ok := c.unrecordedDigests.Load(state.DatasetName{Name: r.Dataset, Version: r.Version}); ok {
+		if known, ok := p.unrecordedDigests.Load(state.DatasetName{Name: r.Dataset, Version: r.Version}); ok {
 			r.Manifest = known.(loop.Object).Digest.String()
 		}
 	}
 }
 
 // CompleteDigests calls CompleteDigest for each version. It skips damaged ones, so that the others can still be listed.
-func (c *Coordinator) CompleteDigests(ctx context.Context, versions []*state.DatasetVersion) error {
+func (p *Publisher) CompleteDigests(ctx context.Context, versions []*state.DatasetVersion) error {
 	for _, v := range versions {
-		err := errors.Join(ctx.Err(), c.CompleteDigest(ctx, v))
+		err := errors.Join(ctx.Err(), p.CompleteDigest(ctx, v))
 		if errors.Is(err, errDamagedManifest) {
-			c.log.Warn("a dataset version is listed without its digest", "error", err)
+			p.log.Warn("a dataset version is listed without its digest", "error", err)
 		} else if err != nil {
 			return err
 		}
@@ -104,17 +104,17 @@ func (c *Coordinator) CompleteDigests(ctx context.Context, versions []*state.Dat
 }
 
 // CompleteAllDigests records the digest of every version that lacks one.
-func (c *Coordinator) CompleteAllDigests(ctx context.Context) error {
+func (p *Publisher) CompleteAllDigests(ctx context.Context) error {
 	var awaiting []*state.DatasetVersion
-	c.node.View(func(s *state.State) { awaiting = s.VersionsAwaitingDigests() })
-	return c.CompleteDigests(ctx, awaiting)
+	p.node.View(func(s *state.State) { awaiting = s.VersionsAwaitingDigests() })
+	return p.CompleteDigests(ctx, awaiting)
 }
 
 // defersDigest reports whether a campaign's version, which is stored as a delta, is published without its digest. After
 // damage was found, the next version is hashed at once, so that it is written in full if it depends on that damage.
-func (t *term) defersDigest(command *state.Publish, copiedRows int64) bool {
+func (p *Publisher) defersDigest(command *state.Publish, copiedRows int64) bool {
 	isOfRound := command.Name == command.Campaign || command.Revises != 0
-	_, isSuspect := t.coordinator.damagedManifests.LoadAndDelete(command.Campaign)
-	isLarge := copiedRows > t.options.DigestRows
+	_, isSuspect := p.damagedManifests.LoadAndDelete(command.Campaign)
+	isLarge := copiedRows > p.options.DigestRows
 	return isOfRound && isLarge && !isSuspect
 }

@@ -1,4 +1,4 @@
-package coordinator
+package publishing
 
 import (
 	"context"
@@ -19,22 +19,18 @@ type MixtureSample struct {
 // PublishMixture publishes samples of several versions as one version. The command selects the samples as of a
 // sequence, and samples yields them in the order of its sources. It returns the new version, or the latest one if that
 // is identical. If the command has become stale the error is loop.ErrConflict, and a new command may succeed.
-func (c *Coordinator) PublishMixture(
+func (p *Publisher) PublishMixture(
 	ctx context.Context,
 	command state.Publish,
 	samples iter.Seq2[MixtureSample, error],
 	progress operations.ProgressFunc,
 ) (v state.DatasetVersion, created bool, err error) {
-	t, err := c.currentTerm()
-	if err != nil {
-		return v, false, err
-	}
-	if err := t.checkDatasetName(command.Name); err != nil {
+	if err := p.checkRequest(command.Name); err != nil {
 		return v, false, err
 	}
 
 	var epoch uint64
-	t.node.View(func(s *state.State) {
+	p.node.View(func(s *state.State) {
 		v, _ = s.Dataset(command.Name, 0)
 		epoch = s.Epoch()
 		command.ExpectedLatest = s.LastVersion(command.Name)
@@ -65,7 +61,7 @@ func (c *Coordinator) PublishMixture(
 			}
 		}
 	}
-	command.Manifest, command.Addresses, err = t.options.Parts.WriteManifest(
+	command.Manifest, command.Addresses, err = p.options.Parts.WriteManifest(
 		ctx, epoch, command.Name, int64(rows), manifestRows)
 	if iterErr != nil {
 		err = iterErr
@@ -76,12 +72,12 @@ func (c *Coordinator) PublishMixture(
 		return v, false, nil
 	}
 	if err == nil {
-		_, err = t.node.Propose(ctx, state.Command{Publish: &command})
+		_, err = p.node.Propose(ctx, state.Command{Publish: &command})
 	}
 	if err = staleAsConflict(err); err != nil {
 		return v, false, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
 
-	t.node.View(func(s *state.State) { v, _ = s.Dataset(command.Name, command.Version) })
+	p.node.View(func(s *state.State) { v, _ = s.Dataset(command.Name, command.Version) })
 	return v, true, nil
 }
