@@ -17,13 +17,6 @@ const (
 	CampaignClosed    = "closed"
 )
 
-// Prefixes of [Campaign].Waiting. WaitsForWorker is followed by the name of a generator that no connected worker
-// has. WaitsForAnother is followed by the unit being retried and, after a colon, the error.
-const (
-	WaitsForWorker  = "a worker with generator "
-	WaitsForAnother = "another try of unit "
-)
-
 // Counts is sample accounting. At all times requested = committed + abandoned + in_flight + pending (I3). For a
 // closed campaign, requested covers only the samples that its rounds still account for.
 type Counts struct {
@@ -44,7 +37,7 @@ type Counts struct {
 // Several fields say why a campaign makes no progress:
 //
 //	State            field         meaning
-//	running          Waiting       it needs something, such as a worker
+//	running          Wait, Waiting it needs something, such as a worker
 //	running          Halt          it is stalled: it cannot proceed, although no user paused it
 //	paused, closed   Steered       who did that, and why. With Steered.Halt, it was Hone: no samples pass the gates
 //	done_short       Reasons       why samples were abandoned
@@ -92,7 +85,8 @@ type Campaign struct {
 	Cost     *Cost     `json:"cost,omitempty" doc:"The generator time and its cost, priced usage included. Omitted until workers have reported some"`
 	Halt     string    `json:"halt,omitempty" doc:"Why the campaign cannot proceed although no user paused it. Commands and pages call a running campaign with this field stalled"`
 	Usage    []Usage   `json:"usage,omitempty" doc:"What its generators and gates report to have used, including for rejected samples and failed units"`
-	Waiting  string    `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What the campaign is waiting for, if anything"`
+	Waiting  string    `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What the campaign is waiting for, if anything, in words for a person"`
+	Wait     Wait      `json:"wait,omitzero" required:"false" doc:"The same for a program"`
 	Staging  *Staging  `json:"staging,omitempty" doc:"Use of staging space. Omitted if the campaign uses none, or if the node is not the leader"`
 	Reasons  []string  `json:"reasons,omitempty" doc:"Why samples were abandoned or the campaign stopped"`
 	Proposal *Proposal `json:"proposal,omitempty" doc:"The latest proposal for the next round, if rounds require approval"`

@@ -45,6 +45,7 @@ type Worker struct {
 	Since    string      `json:"since,omitempty" doc:"When the status last changed, in RFC 3339, UTC"`
 	Until    string      `json:"until,omitempty" doc:"When a worker that Hone cordoned automatically goes on probation"`
 	Idle     string      `json:"idle,omitempty" doc:"Why the worker is underutilised. Omitted if it is not"`
+	DiskFull bool        `json:"disk_full,omitempty" doc:"Whether it waits for room on its own disk or the server's, which idle then names"`
 	Cards    []loop.Card `json:"cards,omitempty" doc:"The worker's GPUs, as measured a few seconds ago"`
 	// Loading covers the worker's processes that have produced samples.
 	Loading float64 `json:"loading_seconds,omitempty" doc:"Time spent loading generators since the worker connected, summed over all processes. It is not charged to any sample"`

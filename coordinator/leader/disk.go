@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"hone/api/waitreason"
 	"hone/internal/fulldisk"
 	"hone/internal/outage"
 	"hone/loop"
@@ -52,9 +51,9 @@ func (l *Leader) expireStagingWaits(now time.Time) {
 func (s *session) fullDisk() string {
 	switch {
 	case !s.disk.stagingFullUntil.IsZero():
-		return "the server's disk" + waitreason.TooFull + "to stage more samples"
+		return "the server's disk is too full to stage more samples"
 	case s.disk.spoolIsFull:
-		return "the disk of worker " + s.worker.Name + waitreason.TooFull + "for more samples"
+		return "the disk of worker " + s.worker.Name + " is too full for more samples"
 	}
 	return ""
 }

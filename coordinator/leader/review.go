@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"hone/api/waitreason"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
@@ -241,7 +240,7 @@ func AwaitedSignOff(s *state.State, campaign *state.Campaign) string {
 	if waiting == 0 {
 		return ""
 	}
-	return fmt.Sprintf(waitreason.SignOff+"%d, samples to review: %d): hone review %s --queue slice",
+	return fmt.Sprintf("sign-off (slices: %d, samples to review: %d): hone review %s --queue slice",
 		waiting, samples, campaign.Campaign.Name)
 }
 

@@ -98,8 +98,8 @@ func TestACampaignSaysWhichWorkerItLacks(t *testing.T) {
 			w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)
 			w.Must("POST", "/v1/campaigns", coordinatortest.OneRound+"space: lab\npolicy: plain\ngenerator: shapes@"+version)
 			w.Pass(time.Second)
-			if got := w.Show("c").Waiting; got != api.WaitsForWorker+"shapes" {
-				t.Errorf("without workers it waits for %q", got)
+			if got := w.Show("c").Wait; got.Code != api.WaitWorker || got.Generator != "shapes" {
+				t.Errorf("without workers it waits for %+v", got)
 			}
 
 			w.Join("ann")

@@ -8,7 +8,6 @@ import (
 
 	"hone/analytics/verdicts"
 	"hone/api"
-	"hone/api/waitreason"
 	"hone/dataset/media/mediafile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -171,7 +170,7 @@ func (f *campaignFrame) StatusNotice() statusNotice {
 			Link: "See the fleet",
 			URL:  "/fleet",
 		}
-	case strings.Contains(f.Waiting, waitreason.SignOff):
+	case f.Wait.SignOff:
 		return statusNotice{
 			Icon: "eye",
 			Tone: "info",

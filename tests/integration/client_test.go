@@ -105,7 +105,7 @@ func (s *service) answers() {
 	s.answer("GET /v1/spaces", api.SpaceList{Spaces: []api.Defined{{Name: "shapes", Version: 1, Owner: "ann"}, {Name: "roads", Version: 12}}})
 	s.answer("GET /v1/policies", api.PolicyList{})
 	s.answer("GET /v1/spaces/shapes", api.Definition{Name: "shapes", Version: 1, Document: "name: shapes # ours\nfactors: [{name: light, levels: {low: 0.5, high: 0.5}}]\n"})
-	s.answer("GET /v1/policies/plain", api.Definition{Name: "plain", Version: 3, Document: "{\"name\":\"plain\"}"})
+	s.answer("GET /v1/policies/plain", api.Definition{Name: "plain", Version: 3, Document: "{\"name\":\"plain\"}", Settings: "name: plain\nfloor: 0.2\n"})
 	summary := []api.CampaignSummary{{Name: "loop", State: "running", Space: "shapes@1", Requested: 18000, Committed: 4400, Round: 3, Rounds: 12},
 		{Name: "exam", State: "done", Space: "shapes@1", Requested: 10, Committed: 10, Round: 1, Rounds: 1}}
 	s.answer("GET /v1/campaigns", api.CampaignList{Campaigns: summary})

@@ -395,8 +395,8 @@ func writeNextSteps(w io.Writer, c *api.Campaign) {
 		fmt.Fprintln(w, "Its samples are being generated.")
 	}
 
-	if generator, ok := strings.CutPrefix(c.Waiting, api.WaitsForWorker); ok {
-		fmt.Fprintf(w, "Start one:     %s\n", WorkerCommandLine(generator))
+	if c.Wait.Code == api.WaitWorker {
+		fmt.Fprintf(w, "Start one:     %s\n", WorkerCommandLine(c.Wait.Generator))
 	}
 
 	if c.Rounds != 1 {

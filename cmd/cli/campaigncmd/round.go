@@ -12,7 +12,6 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	"hone/api/waitreason"
 	"hone/cmd/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/wait"
@@ -134,7 +133,7 @@ func awaitDecision(ctx context.Context, client *api.Client, campaign string, n i
 		if err != nil || c.Round >= n {
 			return err == nil
 		}
-		isDeciding := c.Round == n-1 && (c.Waiting == waitreason.FirstRound || c.Waiting == waitreason.Evidence(c.Round))
+		isDeciding := c.Round == n-1 && c.Wait.Code == api.WaitDecision
 		if !isDeciding || !wait.Sleep(ctx, 100*time.Millisecond) {
 			return false
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	"hone/api/waitreason"
 	"hone/cmd/cli/campaigncmd"
 	"hone/cmd/cli/cmdutil"
 	"hone/internal/humanize"
@@ -85,7 +84,7 @@ func writeStatus(w io.Writer, s *api.Status, writeCampaigns func()) {
 	fmt.Fprintln(w)
 	writeWorkers(w, s.Workers)
 	for _, worker := range s.Workers {
-		if strings.Contains(worker.Idle, waitreason.TooFull) {
+		if worker.DiskFull {
 			fmt.Fprintf(w, "%s waits: %s\n", worker.Name, humanize.Printable(worker.Idle))
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/api/waitreason"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -66,7 +65,8 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 			earlierSamples = new(c.Committed - min(c.Committed, made))
 		}
 
-		keepsFailing := c.Halt != "" && strings.HasPrefix(c.Waiting, waitreason.Retry)
+		isRetrying := c.Wait.Code == api.WaitStepRetry || c.Wait.Code == api.WaitUnitRetry
+		keepsFailing := c.Halt != "" && isRetrying
 		if !keepsFailing {
 			lastUnstalled = time.Now()
 		} else if time.Since(lastUnstalled) >= maxRetrying {

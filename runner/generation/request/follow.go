@@ -10,7 +10,6 @@ import (
 	"hone/api"
 	"hone/api/code"
 	"hone/api/spec"
-	"hone/api/waitreason"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -72,7 +71,7 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 		}
 
 		stallReason := c.Halt // despite the field's name, the campaign is not halted: the server keeps trying
-		if stallReason == "" || strings.HasPrefix(c.Waiting, api.WaitsForWorker) {
+		if stallReason == "" || c.Wait.Code == api.WaitWorker {
 			lastUnstalled = time.Now()
 		} else if time.Since(lastUnstalled) >= maxStall {
 			return c, loop.Conflict("",
@@ -106,7 +105,8 @@ func (f *Follower) ended(ctx context.Context, c *api.Campaign) (bool, error) {
 
 // blocker describes why the campaign is blocked and what the user can do. It returns "" if there is nothing to report.
 func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
-	generator, noWorker := strings.CutPrefix(c.Waiting, api.WaitsForWorker)
+	noWorker := c.Wait.Code == api.WaitWorker
+	isEncoder := func(line string) bool { return strings.HasPrefix(line, encoderLinePrefix) }
 	switch {
 	case Halted(c):
 		return "" // Follow returns instead
@@ -116,29 +116,20 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 		return f.describeFetching(ctx, c)
 	case noWorker:
 		return fmt.Sprintf("No connected worker has generator %s%s; waiting for one. To start one:\n   %s",
-			generator, f.suggestGenerator(ctx, generator), f.Worker)
-	case strings.HasPrefix(c.Waiting, api.WaitsForAnother): // "another try of unit ID: ERROR"
-		_, problem, _ := strings.Cut(c.Waiting, ": ")
-		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, problem)
+			c.Wait.Generator, f.suggestGenerator(ctx, c.Wait.Generator), f.Worker)
+	case c.Wait.Code == api.WaitUnitRetry:
+		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, c.Wait.Error)
 	case c.Halt != "" && c.Waiting == "":
 		return "Stalled: " + c.Halt + "."
-	case strings.HasPrefix(c.Waiting, waitsForEncoder):
+	case slices.ContainsFunc(c.Wait.ModelLines, isEncoder):
 		return "" // hone make --encoder is itself computing that model's scores
-	case c.Waiting != "" && !isOrdinaryWait(c):
+	case c.Wait.Code == api.WaitDecision || c.Wait.Code == api.WaitPublication:
+		return "" // these precede or follow every round
+	case c.Waiting != "":
 		return "Waiting for " + c.Waiting + "."
 	}
 
 	return ""
-}
-
-// waitsForEncoder starts the server's phrase for a campaign that lacks an encoder's scores.
-const waitsForEncoder = waitreason.SealedModel + encoderLinePrefix
-
-// isOrdinaryWait reports whether the campaign waits for something that precedes or follows any round.
-func isOrdinaryWait(c *api.Campaign) bool {
-	return c.Waiting == waitreason.FirstRound ||
-		c.Waiting == waitreason.Publication(max(1, c.Round)) ||
-		c.Waiting == waitreason.Evidence(c.Round)
 }
 
 // unitFailed is the prefix of a blocker that reports a failed unit.

@@ -38,15 +38,16 @@ func (s *script) Status(context.Context) (api.Status, error) {
 // The user is told once what blocks a campaign, and nothing when it continues.
 func TestFollowTellsWhatKeepsACampaign(t *testing.T) {
 	const running = api.CampaignRunning
-	failed := api.WaitsForAnother + "c.1-t0-0, since this failed: trace\nout of memory"
+	failed := api.Wait{Code: api.WaitUnitRetry, Error: "trace\nout of memory"}
+	noWorker := api.Wait{Code: api.WaitWorker, Generator: "shape"}
 	synctest.Test(t, func(t *testing.T) {
 		s := &script{workers: []api.Worker{{Generators: []string{"shapes@1"}}}, states: []api.Campaign{
-			{State: running, Waiting: "its first round"},
-			{State: running, Waiting: api.WaitsForWorker + "shape"},
-			{State: running, Waiting: api.WaitsForWorker + "shape"},
-			{State: running, Waiting: failed},
+			{State: running, Waiting: "its first round", Wait: api.Wait{Code: api.WaitDecision}},
+			{State: running, Wait: noWorker},
+			{State: running, Wait: noWorker},
+			{State: running, Wait: failed},
 			{State: running},
-			{State: running, Waiting: failed}, // the same again
+			{State: running, Wait: failed}, // the same again
 			{State: api.CampaignPaused},
 			{State: api.CampaignDone},
 		}}
@@ -90,8 +91,8 @@ func TestFollowEnds(t *testing.T) {
 // A stalled campaign is followed for five minutes, but a worker is waited for without a limit.
 func TestFollowGivesUpOnAStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for waiting, givesUp := range map[string]bool{"": true, api.WaitsForWorker + "shapes": false} {
-			stalled := api.Campaign{Name: "c", State: api.CampaignRunning, Halt: "its gates cannot run", Waiting: waiting}
+		for waiting, givesUp := range map[api.WaitCode]bool{"": true, api.WaitWorker: false} {
+			stalled := api.Campaign{Name: "c", State: api.CampaignRunning, Halt: "its gates cannot run", Wait: api.Wait{Code: waiting}}
 			s := &script{states: append(slices.Repeat([]api.Campaign{stalled}, int(2*maxStall/pollInterval)), api.Campaign{State: api.CampaignDone})}
 			notes := 0
 			f := Follower{Server: s, Progress: func(int64) {}, Note: func(string) { notes++ }}

@@ -213,6 +213,7 @@ func (c *routes) addGateStatus(ctx context.Context, out *api.Campaign) {
 	for _, status := range out.GateStatus {
 		if generating && status.State == api.GateLoading && out.Pending+out.InFlight > 0 {
 			out.Waiting = fmt.Sprintf("gate %s to load its references", status.Gate)
+			out.Wait = api.Wait{Code: api.WaitGateLoading}
 		}
 	}
 }

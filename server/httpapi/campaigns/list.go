@@ -167,7 +167,7 @@ func summary(
 			Money:    definition.Money,
 		}
 		if obstacles != nil {
-			out.Progress.Waiting = waiting(s, e.Campaign, obstacles, &models)
+			out.Progress.Waiting, _ = waiting(s, e.Campaign, obstacles, &models)
 		}
 	}
 	return out

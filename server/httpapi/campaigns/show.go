@@ -136,7 +136,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			if staging := api.Staging(obstacles.Staging); staging.Staged+staging.Leased > 0 {
 				out.Staging = &staging
 			}
-			out.Waiting = waiting(s, &campaign, obstacles, &models)
+			out.Waiting, out.Wait = waiting(s, &campaign, obstacles, &models)
 		}
 
 		describeSampleCounts(&out, &campaign, inFlight)

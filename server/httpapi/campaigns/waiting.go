@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/api/waitreason"
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
@@ -18,78 +17,97 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// waiting describes what a campaign is waiting for, or returns "" if it is not waiting. The text completes the sentence
+// waiting returns what a campaign waits for, or zero values if it is not waiting. The text completes the sentence
 // "the campaign waits for". If there are several causes, the first in this function is reported.
-func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacles, models *leader.Models) string {
+func waiting(
+	s *state.State, campaign *state.Campaign, obstacles *leader.Obstacles, models *leader.Models,
+) (text string, _ api.Wait) {
 	// pending counts the samples that the campaign's rounds still need. A unit is a batch of them, and is in flight from
 	// its lease to a worker until its verdict. InFlight counts such samples by domain.
 	pending := campaign.Total.Pending
 	name := campaign.Campaign.Name
 	number := campaign.Round
+	round, hasRound := s.Round(name, number)
 	inFlight := obstacles.InFlight != [3]uint64{}
 
 	// First the causes that stop the whole campaign.
 	switch {
 	case campaign.Steered.Halt: // Hone has paused the campaign itself
-		return "a user to fix and resume it: " + campaign.Steered.Reason
+		return waitFor(api.WaitUser, "a user to fix and resume it: "+campaign.Steered.Reason)
 	case campaign.State == state.Paused && inFlight:
-		return "the units in flight, and then to be resumed"
+		return waitFor(api.WaitUnits, "the units in flight, and then to be resumed")
 	case campaign.State == state.Paused:
-		return "a user to resume it"
+		return waitFor(api.WaitUser, "a user to resume it")
 	case obstacles.StepError != "":
-		return waitreason.Retry + ", since this failed: " + obstacles.StepError
+		return "another try, since this failed: " + obstacles.StepError,
+			api.Wait{Code: api.WaitStepRetry, Error: obstacles.StepError}
 	case campaign.State == state.Closed && pending > 0:
-		return "the units in flight"
+		return waitFor(api.WaitUnits, "the units in flight")
+	case campaign.State == state.Closed && hasRound && len(leader.Unpublished(s, name, &round)) > 0:
+		return waitForPublication(number)
 	case campaign.State == state.Closed:
-		if round, ok := s.Round(name, number); ok && len(leader.Unpublished(s, name, &round)) > 0 {
-			return waitreason.Publication(number)
-		}
-		return ""
+		return "", api.Wait{}
 	case obstacles.MissingGate != "" && pending > 0:
-		return "a gate machine: " + obstacles.MissingGate
+		return waitFor(api.WaitGateMachine, "a gate machine: "+obstacles.MissingGate)
 	case obstacles.Incompatible != "" && pending > 0:
-		return "a suitable worker: " + obstacles.Incompatible
+		return waitFor(api.WaitSuitableWorker, "a suitable worker: "+obstacles.Incompatible)
 	case obstacles.FullDisk != "" && pending > 0:
-		return "disk space: " + obstacles.FullDisk
+		return waitFor(api.WaitDisk, "disk space: "+obstacles.FullDisk)
 	case obstacles.RateLimit != "" && inFlight:
-		return "a service that limits the rate of its generator: " + obstacles.RateLimit
+		return waitFor(api.WaitRateLimit, "a service that limits the rate of its generator: "+obstacles.RateLimit)
 	case obstacles.BudgetExhausted && pending > 0:
-		return "the units in flight: its money is spent"
+		return waitFor(api.WaitUnits, "the units in flight: its money is spent")
 	}
 
 	if pending == 0 {
-		if text := waitingForApproval(s, name); text != "" {
-			return text
+		if text, wait := waitingForApproval(s, name); text != "" {
+			return text, wait
 		}
 	}
 
 	// Then the stages of the current round: generation, the check for duplicates, and publication.
-	round, ok := s.Round(name, number)
+	generator := campaign.Campaign.Generator
 	switch {
-	case !ok:
-		return waitreason.FirstRound
+	case !hasRound:
+		return waitFor(api.WaitDecision, "its first round")
 	case pending > 0 && obstacles.Retrying:
-		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, obstacles.Failed.ID(), obstacles.Problem)
+		return fmt.Sprintf("another try of unit %s, since this failed: %s", obstacles.Failed.ID(), obstacles.Problem),
+			api.Wait{Code: api.WaitUnitRetry, Error: obstacles.Problem}
 	case obstacles.Staging.Full() && pending > lists.Sum(obstacles.InFlight[:]):
-		return "staging space: its samples in flight fill the server's --staging-limit of " +
-			humanize.Size(obstacles.Staging.Limit)
+		return waitFor(api.WaitStaging, "staging space: its samples in flight fill the server's --staging-limit of "+
+			humanize.Size(obstacles.Staging.Limit))
 	case pending > 0 && (inFlight || obstacles.HasWorker): // samples are being generated
-		return ""
+		return "", api.Wait{}
 	case pending > 0:
-		return api.WaitsForWorker + campaign.Campaign.Generator
+		return "a worker with generator " + generator, api.Wait{Code: api.WaitWorker, Generator: generator}
 	case s.Deduplication(name).Due():
-		return "the check for duplicates"
+		return waitFor(api.WaitDuplicates, "the check for duplicates")
 	case !leader.Published(s, name, &round) && !leader.EndedEmpty(s, name, &round):
-		return waitreason.Publication(number)
+		return waitForPublication(number)
 	case number >= campaign.Campaign.Rounds:
-		return ""
+		return "", api.Wait{}
 	}
+	return waitingForNextRound(s, campaign, &round, models)
+}
 
-	// The round is published. The next one needs a model version that has learned from it, and any sign-off.
+// waitFor returns a wait without details.
+func waitFor(code api.WaitCode, text string) (string, api.Wait) { return text, api.Wait{Code: code} }
+
+func waitForPublication(round int) (string, api.Wait) {
+	return waitFor(api.WaitPublication, fmt.Sprintf("round %d to be published", round))
+}
+
+// waitingForNextRound is waiting for a campaign whose latest round is published. The next round needs a model version
+// that has learned from it, and any sign-off.
+func waitingForNextRound(
+	s *state.State, campaign *state.Campaign, round *state.Round, models *leader.Models,
+) (text string, _ api.Wait) {
+	name := campaign.Campaign.Name
+	number := campaign.Round
 	signOff := leader.AwaitedSignOff(s, campaign)
-	lines := leader.Unsealed(s, campaign, &round, models)
+	lines := leader.Unsealed(s, campaign, round, models)
 
-	// A version that was sealed since the lookup may count. Jobs take the text below as proof that theirs does not.
+	// A version that was sealed since the lookup may count. Jobs take WaitSealedModel as proof that theirs does not.
 	hasNewVersion := func(name string) bool {
 		line, _ := s.ModelLine(name)
 		return models.Known && len(line.Sealed) > models.SealedCounts[name]
@@ -101,52 +119,62 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		if campaign.Campaign.Samples == 0 {
 			relation = "evaluated on " + loop.EvaluationSet(name)
 		}
-		if signOff != "" {
-			signOff = "; and " + signOff
-		}
-		return fmt.Sprintf(waitreason.SealedModel+"%s, %s@%d", strings.Join(lines, " and one of "),
-			relation, number) + models.OtherCampaignHint(s, lines) + models.OlderDataHint(s, lines, number) +
-			describeUnfinished(s, lines) + signOff
+		unsealed, ranks := describeUnsealed(s, lines)
+
+		text = fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), relation, number)
+		text += models.OtherCampaignHint(s, lines) + models.OlderDataHint(s, lines, number)
+		text += ranks + humanize.Optional("; and %s", signOff)
+		return text, api.Wait{Code: api.WaitSealedModel, ModelLines: lines, Unsealed: unsealed, SignOff: signOff != ""}
 	}
+
 	if epoch, until := leader.UnfinishedTraining(s, campaign.Campaign, models, time.Now()); epoch != "" {
-		return fmt.Sprintf("the epoch after %s, until %s, because the previous training sealed more versions; "+
-			"to mark a training's end, post its epochs to one version", epoch, route.RFC3339(until.UnixMicro()))
+		return waitFor(api.WaitNextEpoch, fmt.Sprintf(
+			"the epoch after %s, until %s, because the previous training sealed more versions; "+
+				"to mark a training's end, post its epochs to one version", epoch, route.RFC3339(until.UnixMicro())))
 	}
-	if datasets := leader.AwaitedPhotographs(s, campaign, &round); len(datasets) > 0 {
-		return "new photographs in dataset " + strings.Join(datasets, " or ")
+	if datasets := leader.AwaitedPhotographs(s, campaign, round); len(datasets) > 0 {
+		return waitFor(api.WaitPhotographs, "new photographs in dataset "+strings.Join(datasets, " or "))
 	}
-	return cmp.Or(signOff, waitreason.Evidence(number))
+	if signOff != "" {
+		return signOff, api.Wait{Code: api.WaitSignOff, SignOff: true}
+	}
+	return waitFor(api.WaitDecision, fmt.Sprintf("the evidence of round %d", number))
 }
 
-// waitingForApproval describes the user action that a campaign's proposal is waiting for, or returns "".
-func waitingForApproval(s *state.State, name string) string {
+// waitingForApproval is waiting for the action that a campaign's proposal needs, if it has one.
+func waitingForApproval(s *state.State, name string) (text string, _ api.Wait) {
 	p, _, ok := s.Proposed(name)
 	switch {
 	case !ok:
-		return ""
 	case p.AwaitedScenarios() > 0:
-		return fmt.Sprintf("a job to submit the %d scenarios of round %d (see docs/campaigns.md)",
-			p.AwaitedScenarios(), p.Number)
+		return waitFor(api.WaitScenarios, fmt.Sprintf(
+			"a job to submit the %d scenarios of round %d (see docs/campaigns.md)", p.AwaitedScenarios(), p.Number))
 	case p.Ruling == nil:
-		return fmt.Sprintf("approval of round %d, proposed at %s by %s", p.Number, route.RFC3339(p.At), p.Author)
+		return waitFor(api.WaitApproval,
+			fmt.Sprintf("approval of round %d, proposed at %s by %s", p.Number, route.RFC3339(p.At), p.Author))
 	case p.Ruling.To == state.ProposalRejected:
-		text := fmt.Sprintf("new evidence, or a request for another proposal of round %d: the last was rejected",
-			p.Number)
-		return text + humanize.Optional(" by %s", p.Ruling.Author) + humanize.Optional(" (%s)", p.Ruling.Reason)
+		text = fmt.Sprintf("new evidence, or a request for another proposal of round %d: the last was rejected", p.Number)
+		text += humanize.Optional(" by %s", p.Ruling.Author) + humanize.Optional(" (%s)", p.Ruling.Reason)
+		return waitFor(api.WaitUser, text)
 	}
-
-	return ""
+	return "", api.Wait{}
 }
 
-// describeUnfinished describes the newest unsealed versions of these lines for which some ranks (processes of a
-// distributed training job) have finished, but not all.
-func describeUnfinished(s *state.State, lines []string) (text string) {
+// describeUnsealed names and describes the newest unsealed versions of these lines that some ranks have finished. A
+// rank is a process of a distributed training job.
+func describeUnsealed(s *state.State, lines []string) (versions []string, text string) {
 	for _, name := range lines {
 		line, _ := s.ModelLine(name)
-		if n := len(line.Open); n > 0 && len(line.Open[n-1].Finished) > 0 {
-			text += fmt.Sprintf("; %s@%s waits for %s",
-				name, line.Open[n-1].Version, coordinator.AwaitedRanks(&line.Open[n-1]))
+		if len(line.Open) == 0 {
+			continue
+		}
+
+		newest := &line.Open[len(line.Open)-1]
+		if len(newest.Finished) > 0 {
+			version := name + "@" + newest.Version
+			versions = append(versions, version)
+			text += "; " + version + " waits for " + cmp.Or(coordinator.AwaitedRanks(newest), "its seal")
 		}
 	}
-	return text
+	return versions, text
 }

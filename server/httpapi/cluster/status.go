@@ -140,6 +140,7 @@ func describeWorker(worker *leader.Worker, reasons func() []idleReason) api.Work
 		Standing:  worker.Health,
 		Why:       worker.HealthReason,
 		Idle:      explainIdle(worker, reasons),
+		DiskFull:  worker.FullDisk != "",
 		Cards:     worker.GPUs,
 		Since:     route.ToSecond(worker.HealthSince),
 		Until:     route.ToSecond(worker.Until),

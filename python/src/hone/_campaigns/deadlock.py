@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 from .._http.transport import Transport
 from ..errors import HoneError
 
-# The server says only in prose which model lines a campaign waits for.
-AWAITED_LINES = re.compile("a sealed version of model line (.*?), ")
 RESTART = "If the server was restored, restart the job from round"
 
 
@@ -25,18 +22,20 @@ def require_progress(client: Transport, campaign: dict[str, Any], number: int, f
 
     ``finished`` is the job's model version for the previous round, or "" if the job may still post to it.
     """
-    awaited = AWAITED_LINES.match(campaign["waiting"])
-    if not (finished and awaited):
+    wait = campaign.get("wait", {})
+    if not finished or wait.get("code") != "sealed_model":
         return
 
     line, _, version = finished.partition("@")
+    is_learned_from = line in campaign.get("model_lines", [line])
+    awaits_other_line = is_learned_from and line not in wait["model_lines"]
+    awaits_last_rank = finished in wait.get("unsealed", [])
+    if awaits_other_line or awaits_last_rank:
+        return
+
     models = client.get("/v1/models")["models"] or []
     model: dict[str, Any] = next((m for m in models if m["model_line"] == line and m["version"] == version), {})
-
-    is_learned_from = line in campaign.get("model_lines", [line])
-    awaits_other_line = is_learned_from and line not in awaited[1].split(" and one of ")
-    awaits_other_ranks = model.get("waits_for")
-    if awaits_other_line or awaits_other_ranks:
+    if model.get("waits_for"):  # for other ranks, although it is not its line's newest version
         return
 
     current = campaign["round"]

@@ -1,0 +1,48 @@
+package api
+
+// WaitCode is the kind of thing for which a campaign waits.
+type WaitCode string
+
+// The codes of a [Wait]. A later release may add others.
+const (
+	// The campaign needs a person.
+	WaitUser     WaitCode = "user"
+	WaitApproval WaitCode = "approval"
+	WaitSignOff  WaitCode = "sign_off"
+
+	// It needs a job or new data.
+	WaitScenarios   WaitCode = "scenarios"
+	WaitSealedModel WaitCode = "sealed_model"
+	WaitNextEpoch   WaitCode = "next_epoch"
+	WaitPhotographs WaitCode = "photographs"
+
+	// It needs a machine or room.
+	WaitWorker         WaitCode = "worker"
+	WaitSuitableWorker WaitCode = "suitable_worker"
+	WaitGateMachine    WaitCode = "gate_machine"
+	WaitDisk           WaitCode = "disk"
+	WaitStaging        WaitCode = "staging"
+	WaitRateLimit      WaitCode = "rate_limit"
+
+	// Something has failed, and is retried.
+	WaitStepRetry WaitCode = "step_retry"
+	WaitUnitRetry WaitCode = "unit_retry"
+
+	// The server is at work.
+	WaitUnits       WaitCode = "units"
+	WaitGateLoading WaitCode = "gate_loading"
+	WaitDuplicates  WaitCode = "duplicates"
+	WaitPublication WaitCode = "publication"
+	WaitDecision    WaitCode = "decision"
+)
+
+// Wait tells a program what a campaign waits for. [Campaign].Waiting says the same to a person, in words that may change.
+type Wait struct {
+	Code WaitCode `json:"code" example:"worker" doc:"A person: user, approval, sign_off. A job or data: scenarios, sealed_model, next_epoch, photographs. A machine or room: worker, suitable_worker, gate_machine, disk, staging, rate_limit. A retry: step_retry, unit_retry. The server: units, gate_loading, duplicates, publication, decision. Later releases may add codes"`
+
+	Generator  string   `json:"generator,omitempty" doc:"With worker: the generator that no connected worker has"`
+	Error      string   `json:"error,omitempty" doc:"With step_retry and unit_retry: what has failed"`
+	ModelLines []string `json:"model_lines,omitempty" doc:"With sealed_model: the lines that each lack a sealed version"`
+	Unsealed   []string `json:"unsealed,omitempty" doc:"With sealed_model: their versions, as LINE@VERSION, that some ranks have finished. The last rank seals such a version"`
+	SignOff    bool     `json:"sign_off,omitempty" doc:"Whether slices await a sign-off, also beside another cause"`
+}
