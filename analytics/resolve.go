@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/api/samplename"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/evidence"
@@ -291,7 +290,7 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	}
 
 	if block > 1 {
-		sample.Block = samplename.Block(r.campaign, split, place.Round, place.Component, place.Index/block)
+		sample.Block = api.BlockID(r.campaign, split, place.Round, place.Component, place.Index/block)
 	}
 
 	// A factor's code comes from its value if it has one, and otherwise from its stored level. Its fraction is the

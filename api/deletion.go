@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"time"
 
-	"hone/api/erasure"
 	"hone/loop"
 )
 
@@ -159,7 +158,7 @@ func (c *Client) DeletionList(ctx context.Context) (DeletionList, error) {
 }
 
 // ErasedFingerprints identifies the imported examples that were erased, other than protected ones.
-func (c *Client) ErasedFingerprints(ctx context.Context) ([]erasure.Fingerprint, error) {
-	list, err := get[erasure.FingerprintList](ctx, c, "/v1/deletions/fingerprints", nil)
+func (c *Client) ErasedFingerprints(ctx context.Context) ([]Fingerprint, error) {
+	list, err := get[FingerprintList](ctx, c, "/v1/deletions/fingerprints", nil)
 	return list.Fingerprints, err
 }

@@ -137,3 +137,9 @@ func MistakeFrom(e *loop.Error) Mistake {
 	}
 	return m
 }
+
+// HasCode reports whether err is a server's response with a code.
+func HasCode(err error, code errcode.Code) bool {
+	problem, ok := errors.AsType[*Problem](err)
+	return ok && problem.Type == string(code)
+}

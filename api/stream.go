@@ -16,7 +16,6 @@ import (
 
 	gojson "github.com/goccy/go-json"
 
-	"hone/api/descriptions"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
@@ -182,9 +181,9 @@ func (c *Client) Samples(ctx context.Context, digests []loop.Digest) iter.Seq2[S
 
 // CachedDescriptions serves Hone's own reports. It returns the descriptions of images that the server has cached.
 func (c *Client) CachedDescriptions(
-	ctx context.Context, query descriptions.DescriptionQuery,
-) (descriptions.DescriptionList, error) {
-	return postJSON[descriptions.DescriptionList](ctx, c, "/v1/samples/descriptions", query)
+	ctx context.Context, query DescriptionQuery,
+) (DescriptionList, error) {
+	return postJSON[DescriptionList](ctx, c, "/v1/samples/descriptions", query)
 }
 
 // DatasetSamples is like Samples for consecutive rows of a dataset version (NAME@VERSION), starting at row. digests

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"hone/api/erasure"
+	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 )
@@ -21,7 +21,7 @@ type Missed struct {
 	// Path is that of its file in the lake.
 	Path string
 	// Fingerprints is set if they are all that is known of the deletion. At is then the time of their file.
-	Fingerprints []erasure.Fingerprint
+	Fingerprints []api.Fingerprint
 	// Damage says why the file cannot be decoded. The deleted data is then unknown.
 	Damage error
 }

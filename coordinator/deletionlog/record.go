@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"time"
 
-	"hone/api/erasure"
+	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/partrow"
 	"hone/loop"
@@ -109,8 +109,8 @@ func Remove(ctx context.Context, store Store, id string) error {
 }
 
 // Fingerprints returns those of the imported examples that a deletion has erased, or nil if the lake has none.
-func Fingerprints(ctx context.Context, store Store, id string) ([]erasure.Fingerprint, error) {
-	return readOptional[[]erasure.Fingerprint](ctx, store, FingerprintsPath(id))
+func Fingerprints(ctx context.Context, store Store, id string) ([]api.Fingerprint, error) {
+	return readOptional[[]api.Fingerprint](ctx, store, FingerprintsPath(id))
 }
 
 // Digests returns [Record].Digests of a deletion, or nil if the lake has no record.

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/api/samplename"
 	"hone/api/spec"
 	"hone/dataset/media/annotation"
 	"hone/dataset/media/mediafile"
@@ -107,7 +106,7 @@ func (s ServerReferences) stream(
 			continue
 		}
 
-		name, _ := samplename.OfRow(&row.ManifestRow)
+		name, _ := row.SampleName()
 		batch = append(batch, &Sample{Space: space, Name: name, Scenario: decode(row.Scenario), Digest: row.Digest})
 		positions = append(positions, position)
 

@@ -3,7 +3,7 @@ package experiment
 import (
 	"context"
 
-	"hone/api/problemcode"
+	"hone/api"
 	"hone/internal/errcode"
 	"hone/internal/humanize"
 )
@@ -57,7 +57,7 @@ func (r *experimentRun) beginUnderFreeName(ctx context.Context) error {
 		if err == nil && len(refused) > 0 {
 			r.ws.Notef("Another user or a deleted campaign has the name, so the project runs as %s.", r.ws.Entry.Name)
 		}
-		isRefused := problemcode.Is(err, errcode.NameTaken)
+		isRefused := api.HasCode(err, errcode.NameTaken)
 		if !isRefused || r.ws.Campaigns.HasBegun || len(refused) == maxRefusedNames {
 			return err
 		}

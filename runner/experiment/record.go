@@ -8,7 +8,6 @@ import (
 
 	"hone/analytics/verdicts"
 	"hone/api"
-	"hone/api/problemcode"
 	"hone/dataset/files/export"
 	"hone/internal/errcode"
 	"hone/loop/arms"
@@ -139,7 +138,7 @@ func (e *experimentRecord) sendHeartbeats(ctx context.Context, stop <-chan struc
 
 		// After any other error, the next heartbeat is the retry.
 		err := e.put(ctx)
-		if problemcode.Is(err, errcode.TakenOver) || problemcode.Is(err, errcode.NameTaken) {
+		if api.HasCode(err, errcode.TakenOver) || api.HasCode(err, errcode.NameTaken) {
 			fail(err)
 		}
 	}

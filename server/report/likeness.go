@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/api/descriptions"
 	"hone/dataset/media/annotation"
 	"hone/dataset/media/description"
 	"hone/dataset/media/mediafile"
@@ -246,7 +245,7 @@ func remoteSamples(ctx context.Context, client *api.Client) description.Remote {
 		Read: func(digests []loop.Digest) description.Set { return withinBudget(client.Samples(ctx, digests)) },
 		Exported: func(digests []loop.Digest, method string) map[loop.Digest][]byte {
 			// After an error, the samples are downloaded instead.
-			list, _ := client.CachedDescriptions(ctx, descriptions.DescriptionQuery{Digests: digests, Method: method})
+			list, _ := client.CachedDescriptions(ctx, api.DescriptionQuery{Digests: digests, Method: method})
 			exported := map[loop.Digest][]byte{}
 			for _, d := range list.Descriptions {
 				exported[d.Digest] = d.Data

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"hone/api/descriptions"
+	"hone/api"
 	"hone/loop"
 	"hone/tests/long"
 )
@@ -19,7 +19,7 @@ func TestANewCampaignAvoidsRepeatedWorkOnImages(t *testing.T) {
 
 	_, rows, err := s.client.Rows(s.ctx, "like", 1, 0)
 	noError(t, err)
-	query := descriptions.DescriptionQuery{Digests: []loop.Digest{{}}, Method: "views1/16/0"}
+	query := api.DescriptionQuery{Digests: []loop.Digest{{}}, Method: "views1/16/0"}
 	for row, err := range rows {
 		noError(t, err)
 		query.Digests = append(query.Digests, row.Digest)

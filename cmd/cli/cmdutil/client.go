@@ -10,7 +10,6 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	"hone/api/author"
 	"hone/cmd/cli/flags"
 	"hone/loop"
 	"hone/runner/generation/request"
@@ -20,7 +19,7 @@ import (
 // but waits long enough for a cluster to elect a leader.
 func NewClient(cmd *cli.Command) *api.Client {
 	client := flags.Client(cmd)
-	author.Set(client, AuditInfo(cmd).Author)
+	client.SetAuthor(AuditInfo(cmd).Author)
 
 	// Patience limits the retries after a failed connection, and Election the wait for a leader. With several servers
 	// (Turn lists them), a failed connection may mean that the leader has just died.

@@ -6,7 +6,6 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	"hone/api/author"
 	"hone/api/spec/usage"
 	"hone/cmd/cli/flags"
 	"hone/internal/lists"
@@ -55,7 +54,7 @@ func WithAuditFlags(own ...cli.Flag) []cli.Flag { return append(own, AuditFlags(
 
 // AuditInfo returns the author and reason from the flags. The author defaults to the login name.
 func AuditInfo(cmd *cli.Command) api.Steer {
-	return api.Steer{Author: cmp.Or(cmd.String("author"), author.Default()), Reason: cmd.String("reason")}
+	return api.Steer{Author: cmp.Or(cmd.String("author"), api.DefaultAuthor()), Reason: cmd.String("reason")}
 }
 
 // EvalSetFlag returns the flag --eval-set of a command that compares models. preferred describes its default.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/api/author"
 	"hone/internal/lists"
 	"hone/internal/wait"
 )
@@ -44,7 +43,7 @@ func (c *cluster) start(ctx context.Context) error {
 	}
 
 	c.client = api.New(c.servers())
-	author.Set(c.client, author.Default())
+	c.client.SetAuthor(api.DefaultAuthor())
 
 	// A node would vote by itself after ten seconds. It is refused until it has joined.
 	for _, n := range c.nodes[1:] {

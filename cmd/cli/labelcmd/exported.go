@@ -7,7 +7,6 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"hone/api"
-	"hone/api/author"
 	"hone/cmd/cli/cmdutil"
 )
 
@@ -35,7 +34,7 @@ func exportAndRecord(ctx context.Context, cmd *cli.Command, request *api.LabelRe
 		return err
 	}
 
-	exporter := cmp.Or(author.Default(), "an export")
+	exporter := cmp.Or(api.DefaultAuthor(), "an export")
 	err = cmdutil.NewClient(cmd).RecordExport(ctx, request.Space, exporter, names, hasExtension(file, ".json"))
 	if err != nil {
 		cmdutil.Notef(cmd, "Warning: the server has not recorded this export, so the next one repeats these examples, "+

@@ -5,7 +5,7 @@ import (
 	"image"
 	"slices"
 
-	"hone/api/erasure"
+	"hone/api"
 	"hone/dataset/media/annotation"
 	"hone/dataset/media/imageconvert"
 	"hone/dataset/media/imagefile"
@@ -22,7 +22,7 @@ type Set struct {
 
 	// digests has those of the examples' main files, or of whole samples.
 	digests map[loop.Digest]bool
-	// forms has the numbers of pixels of the erased images that have each [erasure.Fingerprint].Form.
+	// forms has the numbers of pixels of the erased images that have each [api.Fingerprint].Form.
 	forms map[string][]int
 }
 
@@ -32,7 +32,7 @@ func NewSet() *Set {
 }
 
 // Add adds the example that has a fingerprint.
-func (s *Set) Add(f erasure.Fingerprint) {
+func (s *Set) Add(f api.Fingerprint) {
 	s.digests[f.Digest] = true
 	if f.Form != "" {
 		s.forms[f.Form] = lists.AppendUnique(s.forms[f.Form], f.Pixels)
@@ -59,7 +59,7 @@ func (s *Set) Has(members []loop.Member) bool {
 	if main, hasImage := annotation.MainImage(members); hasImage {
 		return s.hasImage(main)
 	}
-	return s.digests[erasure.OfLargest(members)]
+	return s.digests[api.DigestOfLargest(members)]
 }
 
 // hasImage also compares the copies that Hone would store, if an erased one has their size.
@@ -72,7 +72,7 @@ func (s *Set) hasImage(original loop.Member) bool {
 
 	for form, pixels := range s.forms {
 		size := image.Pt(file.Width, file.Height)
-		if form == erasure.Reduced {
+		if form == api.FormReduced {
 			size = imagefile.ReducedSize(size)
 		}
 		if !slices.Contains(pixels, size.X*size.Y) {
@@ -93,7 +93,7 @@ func (s *Set) hasImage(original loop.Member) bool {
 // derive returns an image in a form, or as it is if it cannot be decoded.
 func derive(original loop.Member, form string) (derived loop.Member) {
 	var err error
-	if form == erasure.Reduced {
+	if form == api.FormReduced {
 		derived, _, err = imagefile.Reduce(original.Bytes)
 	} else {
 		derived, err = imageconvert.Convert(original, form)

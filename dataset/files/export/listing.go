@@ -11,7 +11,6 @@ import (
 	gojson "github.com/goccy/go-json"
 
 	"hone/api"
-	"hone/api/samplename"
 	"hone/internal/lists"
 )
 
@@ -146,7 +145,7 @@ func (l *listing) discard() { l.file.discard() }
 
 // keyOf returns the sample key of a manifest row, or "" if its split is not a known domain.
 func keyOf(r *api.ManifestRow) string {
-	if name, ok := samplename.OfRow(r); ok {
+	if name, ok := r.SampleName(); ok {
 		return name.Key()
 	}
 	return ""

@@ -13,7 +13,6 @@ import (
 	"github.com/google/renameio/v2"
 
 	"hone/api"
-	"hone/api/author"
 	"hone/coordinator/upkeep"
 	"hone/internal/invalid"
 	"hone/runner/generation/reuse"
@@ -136,7 +135,7 @@ func clientOf(serverURL, dir string) (*api.Client, error) {
 		return nil, err
 	}
 	client := api.FromEnv(serverURL)
-	author.Set(client, author.Default())
+	client.SetAuthor(api.DefaultAuthor())
 	client.Patience = time.Minute
 	return client, nil
 }

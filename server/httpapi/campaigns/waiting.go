@@ -119,7 +119,7 @@ func waitingForNextRound(
 		if campaign.Campaign.Samples == 0 {
 			relation = "evaluated on " + loop.EvaluationSet(name)
 		}
-		unsealed, ranks := describeUnsealed(s, lines)
+		unsealed, ranks := describeUnfinished(s, lines)
 
 		text = fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), relation, number)
 		text += models.OtherCampaignHint(s, lines) + models.OlderDataHint(s, lines, number)
@@ -160,9 +160,9 @@ func waitingForApproval(s *state.State, name string) (text string, _ api.Wait) {
 	return "", api.Wait{}
 }
 
-// describeUnsealed names and describes the newest unsealed versions of these lines that some ranks have finished. A
+// describeUnfinished names and describes the newest unsealed versions of these lines that some ranks have finished. A
 // rank is a process of a distributed training job.
-func describeUnsealed(s *state.State, lines []string) (versions []string, text string) {
+func describeUnfinished(s *state.State, lines []string) (versions []string, text string) {
 	for _, name := range lines {
 		line, _ := s.ModelLine(name)
 		if len(line.Open) == 0 {

@@ -13,7 +13,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
-	"hone/api/samplename"
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
@@ -391,7 +390,7 @@ func (x *expansion) describe(ctx context.Context, row *api.ManifestRow) (out api
 	}
 	round := &x.scenarios.Round.Round
 	if size := uint64(space.BlockOf(round, round.Find(name.Domain, name.Component))); size > 1 && name.Attempt == 0 {
-		out.BlockID = samplename.Block(x.version.Campaign, row.Split, name.Round, name.Component, name.Index/size)
+		out.BlockID = api.BlockID(x.version.Campaign, row.Split, name.Round, name.Component, name.Index/size)
 		out.BlockPosition = int(name.Index%size) + 1
 	}
 	if x.provenanceIndex != nil {
@@ -436,7 +435,7 @@ func (x *expansion) close() {
 
 // nameOf returns the name of a manifest row's sample.
 func nameOf(row *api.ManifestRow) (loop.Name, error) {
-	name, ok := samplename.OfRow(row)
+	name, ok := row.SampleName()
 	if !ok {
 		return loop.Name{}, fmt.Errorf("manifest: %q is not a split", row.Split)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
-	"hone/api/descriptions"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/sample"
@@ -91,14 +90,14 @@ func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.Str
 }
 
 type descriptionsRequest struct {
-	Body descriptions.DescriptionQuery
+	Body api.DescriptionQuery
 }
 
 // cachedDescriptions omits the samples that the caller could not download.
 func (c *routes) cachedDescriptions(
 	ctx context.Context, in *descriptionsRequest,
-) (descriptions.DescriptionList, error) {
-	list := descriptions.DescriptionList{Descriptions: []descriptions.Description{}}
+) (api.DescriptionList, error) {
+	list := api.DescriptionList{Descriptions: []api.Description{}}
 	if c.Descriptions == nil || len(in.Body.Digests) == 0 {
 		return list, nil
 	}
@@ -112,7 +111,7 @@ func (c *routes) cachedDescriptions(
 			continue
 		}
 		if data := c.Descriptions.Export(digest, in.Body.Method); data != nil {
-			list.Descriptions = append(list.Descriptions, descriptions.Description{Digest: digest, Data: data})
+			list.Descriptions = append(list.Descriptions, api.Description{Digest: digest, Data: data})
 		}
 	}
 	return list, nil

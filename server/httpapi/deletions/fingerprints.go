@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/api/erasure"
+	"hone/api"
 	"hone/api/testset"
 	"hone/coordinator/deletionlog"
 	"hone/coordinator/state"
@@ -28,7 +28,7 @@ func (s *traceSearch) storeFingerprints(ctx context.Context) error {
 		return nil
 	}
 
-	var all []erasure.Fingerprint
+	var all []api.Fingerprint
 	for digest, datasets := range s.importedInto {
 		members, err := s.membersAt(ctx, s.locations[digest])
 		if err != nil {
@@ -42,26 +42,26 @@ func (s *traceSearch) storeFingerprints(ctx context.Context) error {
 		}
 	}
 
-	content, err := json.Marshal(lists.Filter(all, func(f erasure.Fingerprint) bool { return !s.sharedImages[f.Digest] }))
+	content, err := json.Marshal(lists.Filter(all, func(f api.Fingerprint) bool { return !s.sharedImages[f.Digest] }))
 	if err != nil {
 		return err
 	}
 	return s.Objects.PutRecord(ctx, deletionlog.FingerprintsPath(s.command.ID), content)
 }
 
-func fingerprintOf(members []loop.Member, dataset string) erasure.Fingerprint {
+func fingerprintOf(members []loop.Member, dataset string) api.Fingerprint {
 	image, hasImage := annotation.MainImage(members)
 	if !hasImage {
-		return erasure.Fingerprint{Digest: erasure.OfLargest(members)}
+		return api.Fingerprint{Digest: api.DigestOfLargest(members)}
 	}
 
-	f := erasure.Fingerprint{Digest: sha256.Sum256(image.Bytes)}
+	f := api.Fingerprint{Digest: sha256.Sum256(image.Bytes)}
 	if file, err := imagefile.Open(image.Bytes, imagefile.MaxPhotographPixels); err == nil {
 		f.Pixels = file.Width * file.Height
 	}
 	switch {
 	case hasReducedCopies(dataset):
-		f.Form = erasure.Reduced
+		f.Form = api.FormReduced
 	case arms.IsDataset(dataset):
 		f.Form = path.Ext(image.Ext)
 	}
@@ -70,14 +70,14 @@ func fingerprintOf(members []loop.Member, dataset string) erasure.Fingerprint {
 
 func hasReducedCopies(dataset string) bool { return strings.HasPrefix(dataset, "like-") }
 
-func (c *routes) listFingerprints(ctx context.Context, _ *struct{}) (out erasure.FingerprintList, _ error) {
+func (c *routes) listFingerprints(ctx context.Context, _ *struct{}) (out api.FingerprintList, _ error) {
 	var erasures []state.Deletion
 	c.View(ctx, func(s *state.State) {
 		all, _ := s.Deletions()
 		erasures = lists.Filter(all, func(d state.Deletion) bool { return d.Kind == state.DeleteSamples })
 	})
 
-	out.Fingerprints = []erasure.Fingerprint{}
+	out.Fingerprints = []api.Fingerprint{}
 	for _, d := range erasures {
 		stored, err := deletionlog.Fingerprints(ctx, c.Objects, d.ID)
 		if err != nil {

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/api/samplename"
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
@@ -96,7 +95,7 @@ func (c *routes) inManifest(
 			return nil, fmt.Errorf("read %s: %w", v.Manifest.Key, err)
 		}
 
-		name, _ := samplename.OfRow(&row)
+		name, _ := row.SampleName()
 		o := occurrence{row: n, digest: row.Digest, campaign: v.Campaign, name: name}
 		if want(o) {
 			found = append(found, o)

@@ -1,5 +1,4 @@
-// Package erasure defines the fingerprints by which a client recognises an erased example among its own files (C35).
-package erasure
+package api
 
 import (
 	"crypto/sha256"
@@ -8,8 +7,10 @@ import (
 	"hone/loop"
 )
 
-// Reduced is the [Fingerprint].Form of the copy that the key like stores.
-const Reduced = "reduced"
+// A client recognises an erased example among its own files by a fingerprint (C35).
+
+// FormReduced is the [Fingerprint].Form of the copy that the key like stores.
+const FormReduced = "reduced"
 
 // Fingerprint identifies an erased example, whatever its name and its labels are.
 type Fingerprint struct {
@@ -24,8 +25,8 @@ type FingerprintList struct {
 	Fingerprints []Fingerprint `json:"fingerprints"`
 }
 
-// OfLargest returns [Fingerprint].Digest for an example that has files, but no image.
-func OfLargest(members []loop.Member) loop.Digest {
+// DigestOfLargest returns [Fingerprint].Digest for an example that has files, but no image.
+func DigestOfLargest(members []loop.Member) loop.Digest {
 	bySize := func(a, b loop.Member) int { return len(a.Bytes) - len(b.Bytes) }
 	return sha256.Sum256(slices.MaxFunc(members, bySize).Bytes)
 }

@@ -1,5 +1,4 @@
-// Package descriptions defines the messages by which a report gets the descriptions of images that a server has cached.
-package descriptions
+package api
 
 import "hone/loop"
 

@@ -1,4 +1,4 @@
-package problemcode
+package api_test
 
 import (
 	"fmt"
@@ -14,8 +14,8 @@ var codes = []errcode.Code{errcode.NameTaken, errcode.TakenOver, errcode.NoRoute
 func checkCode(t *testing.T, err error, want errcode.Code) {
 	t.Helper()
 	for _, code := range codes {
-		if got := Is(fmt.Errorf("wrapped: %w", err), code); got != (code == want) {
-			t.Errorf("Is(%q, %s) = %v", err, code, got)
+		if got := api.HasCode(fmt.Errorf("wrapped: %w", err), code); got != (code == want) {
+			t.Errorf("HasCode(%q, %s) = %v", err, code, got)
 		}
 	}
 }
