@@ -1,9 +1,8 @@
 // Package hone is the root of Hone, an active learning service for synthetic data: it decides which samples a model
 // needs next, generates them on a fleet of workers, validates them and counts them exactly.
 //
-// This package only embeds the Python sources and the examples, which no subpackage could. Each other package has a
-// doc.go that describes its responsibility. The domain types and all decisions are in package loop, the binary is in
-// cmd/hone, and the tests that span packages are in tests.
+// This package has no code. docs/architecture.md draws the folders, and each package has a doc.go that describes its
+// responsibility. The domain types and all decisions are in package loop, and the binary is in cmd/hone.
 //
 // Hone makes two promises, which docs/compatibility.md explains. A program that follows the latest release's user
 // documentation keeps working, unless users gain from a break that docs/upgrading.md explains. The stored data of every

@@ -26,7 +26,7 @@ Array = NDArray[Any]
 Random = np.random.Generator
 Cases = Iterator[tuple[str, bytes]]  # a name that begins with "valid" or "fault", and a file
 
-READER = Path(__file__).parents[2] / "python/src/hone/_media.py"
+READER = Path(__file__).parents[2] / "dataset/media/mediareader/media_reader.py"
 # Each has a container, an encoder, a pixel format, and the container's options.
 ENCODINGS: list[tuple[str, str, str, dict[str, str]]] = [
     ("mp4", "libx264", "yuv420p", {}),

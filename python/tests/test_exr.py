@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from hone import _media
+import media_reader
 
 SIDE = 24
 RAW, ZIPS, DWAA, HTJ2K = 0, 2, 8, 10
@@ -63,8 +63,8 @@ def exr(parts: list[dict[str, Any]], compression: int = RAW) -> bytes:
     return head + struct.pack(f"<{len(chunks)}Q", *offsets) + b"".join(chunks)
 
 
-def read(content: bytes) -> _media.Reading:
-    return _media.respond(_media.Request("array", len(content), check=True), content)[0]
+def read(content: bytes) -> media_reader.Reading:
+    return media_reader.respond(media_reader.Request("array", len(content), check=True), content)[0]
 
 
 @pytest.mark.parametrize("compression", [RAW, ZIPS])
@@ -86,8 +86,8 @@ def test_a_finding_names_its_layer() -> None:
 
 
 def test_whole_numbers_keep_their_low_bits() -> None:
-    ((_, ids),) = _media.exr_arrays(exr([{"id": RAMP.astype("uint32")}]))
-    assert (ids.read(_media.whole(ids.shape))[..., 0] == RAMP).all()
+    ((_, ids),) = media_reader.exr_arrays(exr([{"id": RAMP.astype("uint32")}]))
+    assert (ids.read(media_reader.whole(ids.shape))[..., 0] == RAMP).all()
 
 
 def test_a_damaged_chunk_is_found() -> None:

@@ -18,8 +18,8 @@ import pytest
 from PIL import Image
 
 import media_files
-from hone import _media
-from servers import Server
+import media_reader
+from servers import ROOT, Server
 
 SPACE = "{name: scans, factors: [{name: site, levels: [a]}]}"
 ONLY_NUMPY = "import sys; sys.modules['av'] = None; exec(sys.argv[2])"
@@ -69,7 +69,7 @@ class MediaServer(Server):
 def start_server(binary, directory, python):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("HONE_PYTHON", str(python))
-        patch.setenv("PYTHONPATH", str(Path(_media.__file__).parents[1]))
+        patch.setenv("PYTHONPATH", str(ROOT / "python" / "src"))
         server = MediaServer(binary, directory)
         server.prepare()
     return server
@@ -157,7 +157,7 @@ def test_the_page_steps_through_a_volume_and_plays_a_clip(scans):
     assert "<video" in scans.get("/campaigns/avi/samples/r1-t0-i0-a0", Accept="text/html").decode()
     route = f"/v1/samples/{scans.first_digest('avi')}/clip?member=video.avi"
     assert scans.get(route, Range="bytes=4-7") == b"ftyp"
-    assert _media.respond(_media.Request("clip", 0, check=True), scans.get(route))[0].frames == 12
+    assert media_reader.respond(media_reader.Request("clip", 0, check=True), scans.get(route))[0].frames == 12
 
 
 def test_files_that_no_gate_reads_are_named(scans, tmp_path):
@@ -240,13 +240,13 @@ def test_a_missing_library_pauses_the_campaign_with_the_command_that_installs_it
 
 
 def check(kind, content):
-    reading, _ = _media.respond(_media.Request(kind, len(content), check=True), content)
+    reading, _ = media_reader.respond(media_reader.Request(kind, len(content), check=True), content)
     return reading.problem or reading.unsupported or [(f.part, f.text) for f in reading.findings]
 
 
 def test_a_jpeg_of_twelve_bits_needs_a_further_package():
     content = (Path(pydicom.__file__).parent / "data/test_files/JPGExtended.dcm").read_bytes()
-    reading, _ = _media.respond(_media.Request("dicom", len(content), check=True), content)
+    reading, _ = media_reader.respond(media_reader.Request("dicom", len(content), check=True), content)
     assert (reading.damaged, reading.missing) == (False, "pylibjpeg[all]")
 
 
@@ -263,13 +263,13 @@ def test_a_clip_is_shown_upright(codec):
         return struct.pack(">9i", *(value << 16 for value in values), 1 << 30)
 
     def shown(content):
-        _, preview = _media.respond(_media.Request("clip", len(content), preview=True, frame=1), content)
+        _, preview = media_reader.respond(media_reader.Request("clip", len(content), preview=True, frame=1), content)
         return np.asarray(Image.open(io.BytesIO(preview)), int)
 
     plain = media_files.clip(0, codec=codec)
     before, _, after = plain.rpartition(matrix(1, 0, 0, 0, 1, 0, 0, 0))  # that of the track
     turned = before + matrix(0, 1, 0, -1, 0, 0, 0, 0) + after  # to the right
-    _, converted = _media.respond(_media.Request("clip", len(turned), play=True), turned)
+    _, converted = media_reader.respond(media_reader.Request("clip", len(turned), play=True), turned)
 
     for content in turned, converted or turned:
         assert np.abs(shown(content) - np.rot90(shown(plain), -1)).mean() < 10
@@ -335,18 +335,18 @@ def test_the_memory_limit_changes_no_reading(name, monkeypatch):
     volume[7] = 0
     volume[20, 3, 3] = np.inf
     kind, content = saved(name, volume)
-    at_once = _media.respond(_media.Request(kind, len(content), check=True, preview=True), content)
+    at_once = media_reader.respond(media_reader.Request(kind, len(content), check=True, preview=True), content)
     assert [finding.kind for finding in at_once[0].findings] == ["infinite", "blank"]
 
-    monkeypatch.setattr(_media, "PIECE", 1000)
-    request = _media.Request(kind, len(content), check=True, preview=True, memory=200_000)
-    assert _media.respond(request, content) == at_once
+    monkeypatch.setattr(media_reader, "PIECE", 1000)
+    request = media_reader.Request(kind, len(content), check=True, preview=True, memory=200_000)
+    assert media_reader.respond(request, content) == at_once
 
 
 def read_in_process(kind, content, memory):
     request = json.dumps({"kind": kind, "size": len(content), "check": True, "preview": True, "memory": memory})
-    command = [sys.executable, "-c", "from hone._media import main; main()"]
-    environment = {**os.environ, "OPENBLAS_NUM_THREADS": "1", "PYTHONPATH": str(Path(_media.__file__).parents[1])}
+    command = [sys.executable, "-c", "from media_reader import main; main()"]
+    environment = {**os.environ, "OPENBLAS_NUM_THREADS": "1", "PYTHONPATH": str(Path(media_reader.__file__).parent)}
     done = subprocess.run(
         command, input=request.encode() + b"\n" + content, capture_output=True, env=environment, check=True
     )

@@ -2,13 +2,13 @@ package buildinfo
 
 import (
 	"fmt"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"sync"
-
-	root "hone"
 )
+
+// release equals the versions of the Python package and of the chart, which a test checks.
+const release = "0.9.0"
 
 // commit is set by deploy/build for sources outside a git repository, such as an sdist.
 var commit string
@@ -22,17 +22,9 @@ type Build struct {
 	Platform string `json:"platform"`
 }
 
-var packageVersion = regexp.MustCompile(`(?m)^__version__ = "(.+)"$`)
-
 // Current returns the description of this binary.
 var Current = sync.OnceValue(func() Build {
-	b := Build{Commit: commit, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
-	if source, err := root.Python.ReadFile("python/src/hone/__init__.py"); err == nil {
-		if found := packageVersion.FindSubmatch(source); found != nil {
-			b.Version = string(found[1])
-		}
-	}
-
+	b := Build{Version: release, Commit: commit, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			switch s.Key {

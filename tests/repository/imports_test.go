@@ -30,7 +30,8 @@ func readLayers(t *testing.T) layers {
 	rows["tests"] = rows["cmd"] + 1
 	rows["bench"] = rows["cmd"] + 1
 	rows["examples"] = rows["server"]
-	rows[""] = rows["loop"] // the root package only embeds files
+	rows["python"] = rows["internal"] // it only embeds files
+	rows[""] = rows["internal"]       // the root package has no code
 	return rows
 }
 

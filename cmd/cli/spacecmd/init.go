@@ -18,13 +18,14 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	root "hone"
 	"hone/api/spec/usage"
 	"hone/cmd/cli/cmdutil"
 	"hone/cmd/cli/flags"
+	"hone/examples"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/python"
 	"hone/runner/console"
 )
 
@@ -59,7 +60,7 @@ Examples:
    hone init --from 'python3 draw.py --count 5000 --out data'
    hone init --example handwriting digits`,
 		Flags: []cli.Flag{
-			flags.String("example", "write the example `NAME`: "+humanize.List(examples)),
+			flags.String("example", "write the example `NAME`: "+humanize.List(exampleNames)),
 			flags.String("from", "draft a project from the shell `COMMAND` that runs your generator"),
 			flags.Duration("timeout", 2*time.Minute, "with --from, the `TIME` limit for each call"),
 			flags.Bool("verbose", "with --from, show each call's command"),
@@ -71,8 +72,8 @@ Examples:
 
 			example := cmd.String("example")
 			out := initResult{Dir: "."}
-			if cmd.IsSet("example") && !slices.Contains(examples, example) {
-				return usage.Errorf("there is no example %q; the examples are %s", example, humanize.List(examples))
+			if cmd.IsSet("example") && !slices.Contains(exampleNames, example) {
+				return usage.Errorf("there is no example %q; the examples are %s", example, humanize.List(exampleNames))
 			}
 
 			// DIR is required for the starter, and optional for an example.
@@ -125,8 +126,8 @@ type starterFile struct {
 	text []byte
 }
 
-// examples are the projects of --example, and starter is the default one. Each is a folder of [root.Examples].
-var examples = []string{
+// exampleNames are the projects of --example, and starter is the default one. Each is a folder of [examples.Projects].
+var exampleNames = []string{
 	packageExample, "handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate",
 	"trdg", "synthtiger", "blender-yolo", "optuna",
 }
@@ -183,12 +184,12 @@ func projectFiles(example string) ([]starterFile, error) {
 		})
 	}
 
-	err := add(root.Examples, "examples/"+example, "")
+	err := add(examples.Projects, example, "")
 	if example == packageExample {
-		err = errors.Join(err, add(root.Python, "python/src/hone", "hone"))
+		err = errors.Join(err, add(python.Package, "src/hone", "hone"))
 	}
 	for _, name := range borrowedFiles[example] {
-		text, readErr := fs.ReadFile(root.Examples, "examples/"+name)
+		text, readErr := fs.ReadFile(examples.Projects, name)
 		err = errors.Join(err, readErr)
 		files = append(files, starterFile{path.Base(name), text})
 	}

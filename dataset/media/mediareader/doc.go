@@ -1,4 +1,4 @@
-// Package mediareader checks and shows clips, DICOM files, volumes and arrays, by running the Python module hone._media.
+// Package mediareader checks and shows clips, DICOM files, volumes and arrays, by running media_reader.py.
 //
 // # What it owns
 //

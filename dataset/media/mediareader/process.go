@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,7 +17,6 @@ import (
 	"sync"
 	"time"
 
-	root "hone"
 	"hone/dataset/media/mediafile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -32,10 +32,13 @@ const (
 	bootstrap = "import sys; sys.path[:] = filter(None, sys.path); exec(sys.stdin.buffer.read(%d))"
 )
 
+//go:embed media_reader.py
+var source []byte
+
 // inherited matches the variables by which Python finds its packages.
 var inherited = regexp.MustCompile(`^(PATH|HOME|TMPDIR|LD_LIBRARY_PATH|PYTHON\w*|PYENV_\w+|VIRTUAL_ENV|CONDA_PREFIX)=`)
 
-// request and response are the lines of the protocol, which python/src/hone/_media.py describes.
+// request and response are the lines of the protocol, which media_reader.py describes.
 type request struct {
 	Kind    mediafile.Kind `json:"kind"`
 	Size    int            `json:"size"`
@@ -192,11 +195,6 @@ func PythonCandidates() []string {
 
 // start starts a process, and checks that it responds.
 func start(ctx context.Context, python string, needsNumPy bool) (*process, error) {
-	source, err := root.Python.ReadFile("python/src/hone/_media.py")
-	if err != nil {
-		return nil, err
-	}
-
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), python, "-c", fmt.Sprintf(bootstrap, len(source)))
 	cmd.Env = append(lists.Filter(os.Environ(), inherited.MatchString), "OPENBLAS_NUM_THREADS=1")
 	input, inputErr := cmd.StdinPipe()

@@ -8,11 +8,11 @@ import (
 	"os/exec"
 	"time"
 
-	root "hone"
 	"hone/dataset/media/mediareader"
 	"hone/gpuworker/program/child"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/python"
 )
 
 // Python is an interpreter, with an unpacked copy of the package.
@@ -34,8 +34,8 @@ func Open(ctx context.Context, feature string) (*Python, error) {
 	}
 
 	p := &Python{Interpreter: interpreter, dir: dir}
-	for _, source := range []fs.FS{root.Python, root.Tagger} {
-		packages, err := fs.Sub(source, "python/src")
+	for _, source := range []fs.FS{python.Package, python.Tagger} {
+		packages, err := fs.Sub(source, "src")
 		if err == nil {
 			err = os.CopyFS(dir, packages)
 		}
@@ -70,9 +70,9 @@ func (p *Python) Command(ctx context.Context, servers, module string, arguments 
 func findPython(ctx context.Context, feature string) (string, error) {
 	candidates := mediareader.PythonCandidates()
 	for _, candidate := range candidates {
-		python, err := exec.LookPath(candidate)
-		if err == nil && child.Command(ctx, python, "-c", "import numpy, scipy, PIL").Run() == nil {
-			return python, nil
+		interpreter, err := exec.LookPath(candidate)
+		if err == nil && child.Command(ctx, interpreter, "-c", "import numpy, scipy, PIL").Run() == nil {
+			return interpreter, nil
 		}
 	}
 	tried := humanize.List(candidates)

@@ -23,6 +23,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/python"
 	"hone/runner/project"
 )
 
@@ -57,7 +58,7 @@ func OpenHost(dir string, owners []string, client *api.Client, cacheBytes int64,
 	}
 	h := &Host{dir: dir, allowed: owners, log: log, environments: map[string]*environment{}}
 	h.cache, err = assetcache.Open(filepath.Join(dir, "files"), cacheBytes, download)
-	return h, errors.Join(err, filetree.RemoveAll(filepath.Join(dir, "versions")), project.WritePython(h.pythonDir()))
+	return h, errors.Join(err, filetree.RemoveAll(filepath.Join(dir, "versions")), python.Write(h.pythonDir()))
 }
 
 func (h *Host) pythonDir() string { return filepath.Join(h.dir, "python") }

@@ -13,6 +13,7 @@ import (
 	"hone/internal/gitignore"
 	"hone/internal/private"
 	"hone/loop"
+	"hone/python"
 	"hone/runner/project"
 )
 
@@ -42,7 +43,7 @@ func Lock(p *project.Project) (*os.File, error) {
 // PrepareEnvironment sets the variables that child processes inherit. They import this binary's own version of the
 // Python package. If the binary was started by its path, as .venv/bin/hone, they use that environment's Python.
 func PrepareEnvironment(binary string) error {
-	return errors.Join(project.WritePython(pythonDir), ShareEnvironment(binary))
+	return errors.Join(python.Write(pythonDir), ShareEnvironment(binary))
 }
 
 // pythonDir has the Python package for the project's commands.

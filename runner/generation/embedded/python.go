@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/runner/project"
+	"hone/python"
 )
 
 // ProvidePython writes this binary's version of the Python package into dir, from where child processes import it.
@@ -15,7 +15,7 @@ func ProvidePython(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(project.WritePython(dir), prependPath("PYTHONPATH", dir))
+	return errors.Join(python.Write(dir), prependPath("PYTHONPATH", dir))
 }
 
 // prependPath puts a folder first in an environment variable that lists folders.

@@ -1,4 +1,4 @@
-"""Reads clips, DICOM files, volumes and arrays for the server. The Go package dataset/media/mediareader runs this file.
+"""Reads clips, DICOM files, volumes and arrays for the server. The Go package in this folder runs this file.
 
 A request and a response are each a line of JSON, followed by as many bytes as its key "size" says. The libraries are
 imported when a file needs them, so a missing one affects no other kind of file.
