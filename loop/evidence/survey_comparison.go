@@ -93,7 +93,7 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 	c := Comparison{
 		Paired: r.paired(baseline, nil),
 		Survey: survey,
-		P:      min(1, 2*statistics.BinomialTail(max(worse, better), worse+better, .5)),
+		P:      min(1, 2*statistics.SignTest(max(worse, better), min(worse, better))),
 	}
 
 	// Confirm each proposed slice by the sign test of its own rows, in which ties do not count.
@@ -103,8 +103,7 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 
 		// The sign test's p-value, on effective counts. As in Benjamini-Hochberg, q is that times the number of slices
 		// tested, divided by the number of discoveries including this one.
-		discordant := effectiveShare * float64(paired.Worse+paired.Better)
-		pValue := statistics.BinomialTail(effectiveShare*float64(paired.Worse), discordant, .5)
+		pValue := statistics.SignTest(effectiveShare*float64(paired.Worse), effectiveShare*float64(paired.Better))
 		q := pValue * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)
 		if paired.Worse > paired.Better && q <= search.FalseDiscovery {
 			c.Regressions = append(c.Regressions, Regression{

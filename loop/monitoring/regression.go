@@ -49,10 +49,9 @@ func (p Pair) effect(m Measure, first Pair) float64 {
 	return math.Log(odds(p.After) / odds(p.Before))
 }
 
-// isWorse applies McNemar's test, in its form for groups (Eliasziw and Donner 1991), with a minimum effect. The same
-// statistic serves for a metric.
+// isWorse applies the paired test, with a minimum effect.
 func (p Pair) isWorse(m Measure) bool {
-	return p.After-p.Before > worseScore*math.Sqrt(p.Squares) && p.effect(m, p) > math.Log(worseRatio)
+	return statistics.SignFlipScore(p.After-p.Before, p.Squares) > worseScore && p.effect(m, p) > math.Log(worseRatio)
 }
 
 // findRegressions returns the episodes in which a line's versions are worse than an earlier one. An episode lasts until

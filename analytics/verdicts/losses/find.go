@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"hone/internal/lists"
+	"hone/loop/statistics"
 )
 
 // The one-sided significance levels. The first whole set has that of its 95 % interval, and all further ones share as
@@ -33,7 +34,7 @@ func Alphas(cells []Cell) []float64 {
 func testableSets(cells []Cell) (positions []int) {
 	for i := range cells {
 		c := &cells[i]
-		if c.IsOverall && c.Kind != Total && c.Groups() > 0 && c.significance().lowestP <= testableP {
+		if c.IsOverall && c.Kind != Total && c.Groups() > 0 && c.significance().LowestP <= testableP {
 			positions = append(positions, i)
 		}
 	}
@@ -58,7 +59,7 @@ func Find(cells []Cell) []bool {
 	alphas := Alphas(cells)
 	sets := testableSets(cells)
 	for _, i := range sets {
-		isWorse[i] = cells[i].Loss(alphas[i]).Lower > 0 || cells[i].significance().p <= alphas[i]/2
+		isWorse[i] = cells[i].Loss(alphas[i]).Lower > 0 || cells[i].significance().P <= alphas[i]/2
 	}
 
 	alpha := sliceAlpha
@@ -87,25 +88,25 @@ func IsUntestable(c, whole *Cell) bool {
 	}
 	sums := c.Sums()
 	isLarge := sums.K[1]-sums.K[0] >= max(minUntestableRows, minUntestableShare*whole.Sums().N[0])
-	return isLarge && c.significance().lowestP > untestableP
+	return isLarge && c.significance().LowestP > untestableP
 }
 
 type test struct {
 	cell int
-	significance
+	statistics.Significance
 }
 
 // significant applies Holm's procedure. Tests that cannot reach the corrected level do not count towards the correction
 // (Tarone 1990; Hommel and Krummenauer 1998), so slices in which the models hardly differ cost no power.
 func significant(tests []test, alpha float64) []test {
-	lists.SortBy(tests, func(t test) float64 { return t.p })
-	lowest := lists.Map(tests, func(t test) float64 { return t.lowestP })
+	lists.SortBy(tests, func(t test) float64 { return t.P })
+	lowest := lists.Map(tests, func(t test) float64 { return t.LowestP })
 	slices.Sort(lowest)
 
 	for rejected, t := range tests {
 		// The tests before this one are among those that can reach its p-value.
-		canReach := sort.Search(len(lowest), func(i int) bool { return lowest[i] > t.p*(1+roundingError) })
-		if t.p*float64(max(1, canReach-rejected)) > alpha {
+		canReach := sort.Search(len(lowest), func(i int) bool { return lowest[i] > t.P*(1+roundingError) })
+		if t.P*float64(max(1, canReach-rejected)) > alpha {
 			return tests[:rejected]
 		}
 	}

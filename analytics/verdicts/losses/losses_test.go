@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/internal/lists"
+	"hone/loop/statistics"
 	"hone/tests/long"
 )
 
@@ -152,13 +153,13 @@ func TestTheGateBlocksOnlyWorseModels(t *testing.T) {
 }
 
 func TestSmallCountsHaveExactPValues(t *testing.T) {
-	for name, c := range map[string]struct{ got, want significance }{
-		"nine losses and a gain": {signFlipTest([]change{{1, 9}, {-1, 1}}), significance{11. / 1024, 1. / 1024}},
+	for name, c := range map[string]struct{ got, want statistics.Significance }{
+		"nine losses and a gain": {statistics.SignFlipTest([]statistics.Change{{Loss: 1, Groups: 9}, {Loss: -1, Groups: 1}}), statistics.Significance{P: 11. / 1024, LowestP: 1. / 1024}},
 		// The gains may be none, either 1, both, or the 2.
-		"groups": {signFlipTest([]change{{1, 2}, {-2, 1}, {5, 2}}), significance{5. / 32, 1. / 32}},
-		"counts": {fisherTest([2]float64{4, 4}, [2]float64{1, 3}), significance{17. / 70, 1. / 70}},
+		"groups": {statistics.SignFlipTest([]statistics.Change{{Loss: 1, Groups: 2}, {Loss: -2, Groups: 1}, {Loss: 5, Groups: 2}}), statistics.Significance{P: 5. / 32, LowestP: 1. / 32}},
+		"counts": {fisherTest([2]float64{4, 4}, [2]float64{1, 3}), statistics.Significance{P: 17. / 70, LowestP: 1. / 70}},
 	} {
-		if math.Abs(c.got.p-c.want.p)+math.Abs(c.got.lowestP-c.want.lowestP) > 1e-9 {
+		if math.Abs(c.got.P-c.want.P)+math.Abs(c.got.LowestP-c.want.LowestP) > 1e-9 {
 			t.Errorf("%s: %v, want %v", name, c.got, c.want)
 		}
 	}

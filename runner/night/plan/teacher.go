@@ -1,11 +1,11 @@
 package plan
 
 import (
-	"math"
 	"slices"
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/loop/statistics"
 )
 
 // This file decides whether tonight's model is trained on the teacher's guesses.
@@ -103,5 +103,5 @@ func (l Log) trusts(encoder string) bool {
 			losses++
 		}
 	}
-	return wins-losses > math.Sqrt(wins+losses)
+	return statistics.SignFlipScore(wins-losses, wins+losses) > 1
 }
