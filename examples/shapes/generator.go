@@ -4,7 +4,7 @@ import (
 	"context"
 	"image"
 
-	"hone/dataset/media/imagefile/stablepng"
+	"hone/dataset/media/imagefile/pngwrite"
 	"hone/gpuworker"
 	"hone/loop"
 )
@@ -26,9 +26,9 @@ func (Generator) Outputs() []string { return []string{ImageMember, LabelMember} 
 // Describe returns the generator's name and version. The null world has its own version, because it renders the same
 // scenarios differently.
 func (g Generator) Describe() loop.Generator {
-	version := "1"
+	version := "2"
 	if g.World.Null {
-		version = "1-null"
+		version = "2-null"
 	}
 	return loop.Generator{Name: GeneratorName, Version: version, Deterministic: true}
 }
@@ -78,5 +78,5 @@ func (r *Renderer) Members(codes []loop.Code, seed uint64) ([]loop.Member, error
 // PNG encodes the image as a grayscale PNG. The generator is deterministic, so the bytes must not depend on the version
 // of Go, as those of image/png do.
 func (p *Picture) PNG() ([]byte, error) {
-	return stablepng.Encode(&image.Gray{Pix: p[:], Stride: Side, Rect: image.Rect(0, 0, Side, Side)})
+	return pngwrite.Grey(p[:], image.Pt(Side, Side)), nil
 }

@@ -124,7 +124,8 @@ func TestContactSheet(t *testing.T) {
 	t.Log("contact sheet:", path)
 }
 
-// TestGolden pins the images' bytes (I4, C12): all randomness comes from the seed.
+// TestGolden pins the images' bytes (I4, C12): all randomness comes from the seed. A change needs a new version of
+// the generator.
 func TestGolden(t *testing.T) {
 	const want = "064f74e054f8f1cd5a4f96adf75469e2f301ee9b9bad0d0bca659688c74aae96"
 	space, r := newRenderer(t, World{})

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/dataset/files/erased"
 	"hone/dataset/media/imagefile"
 	"hone/examples/shapes"
 	"hone/tests/long"
@@ -54,9 +55,10 @@ func TestErasingAPhotographErasesItsOtherImportsC35(t *testing.T) {
 		s.importFiles("renamed"+suffix, map[string][]byte{"b.png": original, "b.txt": []byte("another caption")})
 		s.importFiles("like-shapes"+suffix, map[string][]byte{"a.png": reduced.Bytes}, "--rename", "png=image.png")
 		s.importFiles("like-boxes"+suffix, map[string][]byte{"c.png": reduced.Bytes, "c.txt": []byte("its boxes")})
+		s.importFiles("like-earlier"+suffix, map[string][]byte{"a.png": erased.EarlierCopy(reduced.Bytes), "a.txt": []byte("of 0.8")})
 		s.importFiles("similar"+suffix, map[string][]byte{"a.png": greyPhotograph(t, uint8(50+100*i))})
 
-		s.try("", 0, "samples 5", "sample", "erase", "--space", "shapes",
+		s.try("", 0, "samples 6", "sample", "erase", "--space", "shapes",
 			"--where", "campaign = '"+erasedDataset+suffix+"'", "--reason", "request 7", "--yes")
 	}
 

@@ -46,7 +46,7 @@ func TestSpacePreview(t *testing.T) {
 	code, stdout, stderr := hone(t, "", "space", "preview", "../../examples/shapes/space.yaml", "--generator", "shapes", "-n", "7",
 		"--where", "light=low & shape=ring", "--to", page, "--output", "json")
 	var out spacecmd.PreviewResult
-	if code != cmdutil.ExitOK || json.Unmarshal([]byte(stdout), &out) != nil || out != (spacecmd.PreviewResult{File: page, Generator: "shapes@1", Samples: 7, Pictures: 7}) {
+	if code != cmdutil.ExitOK || json.Unmarshal([]byte(stdout), &out) != nil || out != (spacecmd.PreviewResult{File: page, Generator: "shapes@2", Samples: 7, Pictures: 7}) {
 		t.Fatalf("exit code %d, %s%s", code, stdout, stderr)
 	}
 	html, err := os.ReadFile(page)

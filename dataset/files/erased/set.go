@@ -62,12 +62,16 @@ func (s *Set) Has(members []loop.Member) bool {
 	return s.digests[api.DigestOfLargest(members)]
 }
 
-// hasImage also compares the copies that Hone would store, if an erased one has their size.
+// hasImage compares an image and its origin. If an erased copy without an origin has the size that a copy of the image
+// would have, it also derives that copy.
 func (s *Set) hasImage(original loop.Member) bool {
 	digest := loop.Digest(sha256.Sum256(original.Bytes))
+	if s.digests[digest] || s.digests[imagefile.Origin(original.Bytes)] {
+		return true
+	}
 	file, err := imagefile.Open(original.Bytes, imagefile.MaxPhotographPixels)
-	if err != nil || s.digests[digest] {
-		return s.digests[digest]
+	if err != nil {
+		return false
 	}
 
 	for form, pixels := range s.forms {
@@ -81,7 +85,7 @@ func (s *Set) hasImage(original loop.Member) bool {
 
 		key := digest.String() + " " + form
 		if _, isCached := s.Derived[key]; !isCached {
-			s.Derived[key] = sha256.Sum256(derive(original, form).Bytes)
+			s.Derived[key] = sha256.Sum256(EarlierCopy(derive(original, form).Bytes))
 		}
 		if s.digests[s.Derived[key]] {
 			return true

@@ -37,7 +37,7 @@ type keptImage struct {
 }
 
 // keptVersion must change with the results of [imageconvert.Convert].
-const keptVersion = "1"
+const keptVersion = "2"
 
 func (f *Folder) openKept(name string) *keptImages {
 	k := &keptImages{dir: filepath.Join(f.Dir+aboutSuffix, name), used: map[string]keptImage{}}

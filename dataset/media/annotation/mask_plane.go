@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
+	"hone/dataset/media/imagefile"
 	"hone/dataset/media/imagefile/fastpng"
-	"hone/dataset/media/imagefile/stablepng"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -285,7 +285,7 @@ func (p *Plane) PNG() ([]byte, error) {
 		pixels = grey
 	}
 
-	return stablepng.Encode(pixels)
+	return imagefile.EncodePNG(pixels)
 }
 
 // LooksLikeMask reports whether an image consists of a few even areas, as a photograph does not. isSharp is false if it

@@ -9,7 +9,7 @@ import (
 	"math"
 	"slices"
 
-	"hone/dataset/media/imagefile/stablepng"
+	"hone/dataset/media/imagefile"
 	"hone/internal/lists"
 )
 
@@ -118,7 +118,7 @@ func encodeMask(objects []Object, width, height int) ([]byte, error) {
 		}
 	}
 
-	return stablepng.Encode(mask)
+	return imagefile.EncodePNG(mask)
 }
 
 // runLengths returns the counts of a COCO segmentation: a list, or the compressed string of pycocotools.

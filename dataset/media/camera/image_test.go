@@ -182,7 +182,7 @@ func TestNoiseAndBlurAreStandardDeviations(t *testing.T) {
 	}
 }
 
-// I4: a worker of any release, on any CPU, must produce these bytes. A change needs a new parameter.
+// I4: a worker on any CPU, built by any Go, must produce these bytes. A change needs a row in docs/upgrading.md.
 func TestBytesAreTheSameOnEveryMachineI4(t *testing.T) {
 	hash := sha256.New()
 	for _, c := range imageTypes {

@@ -1,53 +1,45 @@
 package camera
 
 import (
-	"encoding/binary"
 	"image/color"
 	"slices"
 
-	"hone/dataset/media/imagefile/stablepng"
+	"hone/dataset/media/imagefile/pngwrite"
 )
 
 // png encodes the raster in its own type. Package image/png would turn grey with alpha into colour, and drop the alpha
 // channel of an opaque image.
 func (r *raster) png() []byte {
-	colourType := []byte{0, pngAlpha, pngColour, pngColour | pngAlpha}[r.channels-1]
-	if r.palette != nil {
-		colourType = pngColour | pngPalette
+	layout := pngwrite.Layout{
+		Size:       r.size,
+		Depth:      byte(r.depth),
+		ColourType: []byte{0, pngAlpha, pngColour, pngColour | pngAlpha}[r.channels-1],
 	}
 
-	header := binary.BigEndian.AppendUint32(nil, uint32(r.size.X))
-	header = binary.BigEndian.AppendUint32(header, uint32(r.size.Y))
-	header = append(header, byte(r.depth), colourType, 0, 0, 0) // the standard compression and filters, no interlacing
-	file := stablepng.AppendChunk([]byte("\x89PNG\r\n\x1a\n"), "IHDR", header)
-
 	if r.palette != nil {
-		var colours, alphas []byte
+		layout.ColourType = pngColour | pngPalette
+		var alphas []byte
 		for _, entry := range r.palette {
 			c := color.NRGBAModel.Convert(entry).(color.NRGBA)
-			colours = append(colours, c.R, c.G, c.B)
+			layout.Palette = append(layout.Palette, c.R, c.G, c.B)
 			alphas = append(alphas, c.A)
 		}
-		file = stablepng.AppendChunk(file, "PLTE", colours)
 		if slices.Min(alphas) < 0xff {
-			file = stablepng.AppendChunk(file, "tRNS", alphas)
+			layout.Alphas = alphas
 		}
 	}
-
-	file = stablepng.AppendChunk(file, "IDAT", stablepng.Compress(r.filteredRows()))
-	return stablepng.AppendChunk(file, "IEND", nil)
+	return pngwrite.File(layout, r.filteredRows())
 }
 
 // filteredRows returns each row as its difference from the row above.
 func (r *raster) filteredRows() []byte {
-	const filterUp = 2
 	rowValues := r.size.X * r.channels
 	rowSize := 1 + (rowValues*r.depth+7)/8
 	above := make([]uint16, rowValues)
 	rows := make([]byte, rowSize*r.size.Y)
 	for y := range r.size.Y {
 		filtered := rows[y*rowSize:][:rowSize]
-		filtered[0] = filterUp
+		filtered[0] = pngwrite.FilterUp
 		subtractRow(filtered[1:], r.row(y), above, r.depth)
 		above = r.row(y)
 	}

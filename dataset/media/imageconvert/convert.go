@@ -10,12 +10,12 @@ import (
 	"slices"
 
 	"hone/dataset/media/imagefile"
-	"hone/dataset/media/imagefile/stablepng"
 	"hone/loop"
 )
 
 // Convert turns an image upright, and gives it the type of an extension, if that is PNG's or JPEG's. A script that reads
-// only *.png, or ignores the EXIF orientation, would otherwise skip or mislabel the image without notice.
+// only *.png, or ignores the EXIF orientation, would otherwise skip or mislabel the image without notice. A converted
+// image records its [imagefile.Origin].
 func Convert(file loop.Member, extension string) (loop.Member, error) {
 	name := "image" + extension
 	own := path.Ext(file.Ext)
@@ -31,15 +31,20 @@ func Convert(file loop.Member, extension string) (loop.Member, error) {
 	if err != nil {
 		return file, err
 	}
-	upright := imagefile.Upright(decoded, file.Bytes)
+	encoded, err := encode(decoded, imagefile.Upright(decoded, file.Bytes), extension)
+	if err != nil {
+		return file, err
+	}
+	return loop.Member{Ext: name, Bytes: imagefile.DerivedFrom(file.Bytes, encoded)}, nil
+}
 
+func encode(decoded, upright image.Image, extension string) ([]byte, error) {
 	if !isJPEG(extension) {
-		encoded, err := stablepng.Encode(withDepthOf(decoded, upright))
-		return loop.Member{Ext: name, Bytes: encoded}, err
+		return imagefile.EncodePNG(withDepthOf(decoded, upright))
 	}
 	var out bytes.Buffer
-	err = jpeg.Encode(&out, upright, &jpeg.Options{Quality: 95})
-	return loop.Member{Ext: name, Bytes: out.Bytes()}, err
+	err := jpeg.Encode(&out, upright, &jpeg.Options{Quality: 95})
+	return out.Bytes(), err
 }
 
 func isJPEG(extension string) bool {

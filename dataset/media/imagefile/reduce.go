@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"image"
 	"image/jpeg"
+	"image/png"
 	"math/bits"
 
 	"golang.org/x/image/draw"
 
-	"hone/dataset/media/imagefile/stablepng"
 	"hone/loop"
 )
 
@@ -29,8 +29,7 @@ func ReducedSize(size image.Point) image.Point {
 }
 
 // Reduce returns the copy of an image file that is stored as a reference for likeness: upright, and of its ReducedSize.
-// usedBits is 0 unless it has 16 bits. An erasure finds such copies by reducing the original again, so the result for a
-// given file must not change.
+// usedBits is 0 unless it has 16 bits. A copy that differs from the file records its [Origin].
 //
 //	file                                      stored as
 //	an upright JPEG of that size              it is, without its metadata
@@ -56,7 +55,7 @@ func Reduce(content []byte) (_ loop.Member, usedBits int, _ error) {
 
 	if isLossy && isReady {
 		if stripped := StripJPEG(content); stripped != nil {
-			return loop.Member{Ext: "image.jpg", Bytes: stripped}, 0, nil
+			return loop.Member{Ext: "image.jpg", Bytes: DerivedFrom(content, stripped)}, 0, nil
 		}
 	}
 
@@ -68,12 +67,19 @@ func Reduce(content []byte) (_ loop.Member, usedBits int, _ error) {
 	case isLossy && max(size.X, size.Y) <= 2*reducedSide:
 		var out bytes.Buffer
 		err = jpeg.Encode(&out, Upright(stored, content), &jpeg.Options{Quality: reducedQuality})
-		return loop.Member{Ext: "image.jpg", Bytes: out.Bytes()}, 0, err
+		if err != nil {
+			return loop.Member{}, 0, err
+		}
+		return loop.Member{Ext: "image.jpg", Bytes: DerivedFrom(content, out.Bytes())}, 0, nil
 	case file.Format == "png" && isReady && len(content) < 1<<20:
 		return loop.Member{Ext: "image.png", Bytes: content}, usedBits, nil
 	}
-	encoded, err := stablepng.Encode(Upright(stored, content))
-	return loop.Member{Ext: "image.png", Bytes: encoded}, usedBits, err
+
+	encoded, err := EncodePNG(Upright(stored, content))
+	if err != nil {
+		return loop.Member{}, 0, err
+	}
+	return loop.Member{Ext: "image.png", Bytes: DerivedFrom(content, encoded)}, usedBits, nil
 }
 
 // scaled returns an RGB copy of an image at its ReducedSize. It copies the image even if its size stays the same:
@@ -94,4 +100,11 @@ func scaled(img image.Image) draw.Image {
 		draw.BiLinear.Scale(stored, bounds, img, img.Bounds(), draw.Src, nil)
 	}
 	return stored
+}
+
+// EncodePNG encodes an image quickly. The bytes may depend on the version of Go.
+func EncodePNG(img image.Image) ([]byte, error) {
+	var file bytes.Buffer
+	err := (&png.Encoder{CompressionLevel: png.BestSpeed}).Encode(&file, img)
+	return file.Bytes(), err
 }

@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/dataset/files/erased"
 	"hone/dataset/media/annotation"
 	"hone/dataset/media/imagefile"
 	"hone/internal/humanize"
@@ -34,12 +35,14 @@ type possibleCopy struct {
 	SameExample, Named bool
 }
 
-// fingerprints are the SHA-256 of an image file and, if it was computed, that of its reduced copy.
+// fingerprints identify the main image of a sample.
 type fingerprints struct {
-	file, reduced loop.Digest
-	// reducedSample is the digest of the sample that consists of the reduced copy.
-	reducedSample     loop.Digest
-	size, reducedSize int
+	// origin is the digest of the image's original, or of the image itself.
+	origin loop.Digest
+	// earlierCopy is the digest of the reduced copy that a release up to 0.8 would have stored, if it was computed.
+	earlierCopy loop.Digest
+	// forms are the image and its reduced copies. Their digests and sizes only select candidates.
+	forms []loop.Member
 }
 
 // findCopies returns the digests of the other imported samples that have the main image of one in s.imported.
@@ -56,21 +59,26 @@ func (s *traceSearch) findCopies(ctx context.Context) (copies []loop.Digest, _ e
 		reduce = slices.ContainsFunc(current.Datasets(), hasReducedCopies)
 	})
 
-	erased := map[loop.Digest]bool{} // the files and their reduced copies
+	isErased := map[loop.Digest]bool{} // the origins, and their earlier copies
 	var reducedSamples, sizes []string
 	for digest := range s.imported {
 		image, ok, err := s.fingerprintsAt(ctx, s.locations[digest], reduce)
 		if err != nil {
 			return nil, err
 		}
-		if ok {
-			erased[image.file] = true
-			erased[image.reduced] = true
-			reducedSamples = append(reducedSamples, api.SQLText(image.reducedSample.String()))
-			sizes = append(sizes, strconv.Itoa(image.size), strconv.Itoa(image.reducedSize)) // a reduced copy may have boxes
+		if !ok {
+			continue
+		}
+
+		isErased[image.origin] = true
+		isErased[image.earlierCopy] = true
+		for _, form := range image.forms {
+			digest, _ := sample.SampleDigest([]loop.Member{form}) // it fails only without a member
+			reducedSamples = append(reducedSamples, api.SQLText(digest.String()))
+			sizes = append(sizes, strconv.Itoa(len(form.Bytes))) // a reduced copy may have boxes
 		}
 	}
-	if len(erased) == 0 {
+	if len(isErased) == 0 {
 		return nil, nil
 	}
 
@@ -99,8 +107,8 @@ func (s *traceSearch) findCopies(ctx context.Context) (copies []loop.Digest, _ e
 		if err != nil {
 			return nil, err
 		}
-		if ok && (erased[image.file] || erased[image.reduced]) {
-			key := datasetImage{candidate.Dataset, image.file}
+		if ok && (isErased[image.origin] || isErased[image.earlierCopy]) {
+			key := datasetImage{candidate.Dataset, image.origin}
 			matches[key] = append(matches[key], candidate)
 		}
 	}
@@ -129,21 +137,21 @@ func (s *traceSearch) fingerprintsAt(
 	}
 
 	image, ok := annotation.MainImage(members)
-	reduced := image
-	if ok && reduce {
-		if smaller, _, err := imagefile.Reduce(image.Bytes); err == nil {
-			reduced = smaller
-		}
+	if !ok {
+		return fingerprints{}, false, nil
 	}
 
-	reducedSample, _ := sample.SampleDigest([]loop.Member{reduced}) // fails only if there is no image
-	return fingerprints{
-		file:          sha256.Sum256(image.Bytes),
-		reduced:       sha256.Sum256(reduced.Bytes),
-		reducedSample: reducedSample,
-		size:          len(image.Bytes),
-		reducedSize:   len(reduced.Bytes),
-	}, ok, nil
+	out := fingerprints{origin: imagefile.Origin(image.Bytes), forms: []loop.Member{image}}
+	out.earlierCopy = out.origin
+	if !reduce {
+		return out, true, nil
+	}
+	if reduced, _, err := imagefile.Reduce(image.Bytes); err == nil {
+		earlier := loop.Member{Ext: reduced.Ext, Bytes: erased.EarlierCopy(reduced.Bytes)}
+		out.earlierCopy = sha256.Sum256(earlier.Bytes)
+		out.forms = append(out.forms, reduced, earlier)
+	}
+	return out, true, nil
 }
 
 // isLostOrDamaged reports whether a read has failed for a fault of one pack, which must not prevent an erasure.

@@ -2,7 +2,6 @@ package deletions
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -55,11 +54,15 @@ func fingerprintOf(members []loop.Member, dataset string) api.Fingerprint {
 		return api.Fingerprint{Digest: api.DigestOfLargest(members)}
 	}
 
-	f := api.Fingerprint{Digest: sha256.Sum256(image.Bytes)}
+	f := api.Fingerprint{Digest: imagefile.Origin(image.Bytes)}
 	if file, err := imagefile.Open(image.Bytes, imagefile.MaxPhotographPixels); err == nil {
 		f.Pixels = file.Width * file.Height
 	}
+
+	// Without a recorded origin, the image may still be a copy that a release up to 0.8 has stored.
+	_, _, hasOrigin := imagefile.CutOrigin(image.Bytes)
 	switch {
+	case hasOrigin:
 	case hasReducedCopies(dataset):
 		f.Form = api.FormReduced
 	case arms.IsDataset(dataset):

@@ -5,6 +5,8 @@ import (
 	"math/bits"
 )
 
+// This file follows the algorithm of Go 1.26's compress/flate/deflatefast.go. Copyright 2016 The Go Authors; see LICENSE.
+
 const (
 	minMatch    = 4
 	maxMatch    = 258

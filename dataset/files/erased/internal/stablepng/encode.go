@@ -14,6 +14,7 @@ import (
 	"github.com/klauspost/compress/flate"
 
 	"hone/dataset/media/imagefile/fastpng"
+	"hone/dataset/media/imagefile/pngwrite"
 )
 
 // The positions of some fields in a PNG file.
@@ -67,7 +68,7 @@ func Encode(img image.Image) ([]byte, error) {
 	defer chunkBuffers.Put(chunks)
 	compress(rows, func(piece []byte) { _, _ = chunks.Write(piece) }) // a chunkWriter never fails
 	_ = chunks.Flush()
-	return AppendChunk(file, "IEND", nil), nil
+	return pngwrite.AppendChunk(file, "IEND", nil), nil
 }
 
 // split returns the part of a file before its first IDAT chunk, and its decompressed rows.
@@ -93,19 +94,11 @@ func split(file []byte) (head, rows []byte, _ error) {
 	return head, out.Bytes(), err
 }
 
-// AppendChunk appends a chunk to a PNG file.
-func AppendChunk(file []byte, name string, data []byte) []byte {
-	file = binary.BigEndian.AppendUint32(file, uint32(len(data)))
-	start := len(file)
-	file = append(append(file, name...), data...)
-	return binary.BigEndian.AppendUint32(file, crc32.ChecksumIEEE(file[start:]))
-}
-
 // chunkWriter is a file to which each write appends an IDAT chunk.
 type chunkWriter []byte
 
 func (w *chunkWriter) Write(data []byte) (int, error) {
-	*w = AppendChunk(*w, "IDAT", data)
+	*w = pngwrite.AppendChunk(*w, "IDAT", data)
 	return len(data), nil
 }
 
