@@ -33,7 +33,7 @@ func TestAFullDiskKeepsTheView(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=32m"); err != nil {
-				t.Skipf("mounting needs root: %v", err)
+				long.Missing(t, "mounting needs root: %v", err)
 			}
 			t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 

@@ -18,8 +18,8 @@ import (
 	"hone/tests/long"
 )
 
-// decided is a round of the shapes space with a boost and evaluation components.
-func decided(campaign string, number int) *loop.DecidedRound {
+// boostedRound is a round of the shapes space with a boost and evaluation components.
+func boostedRound(campaign string, number int) *loop.DecidedRound {
 	return &loop.DecidedRound{Space: "shapes", Policy: "p", Settings: loop.Settings{"fidelity": "draft"}, Sequence: 3, EvidenceKey: "evidence/1/ab/abc",
 		Models: []loop.EvidenceModel{{ModelLine: "m", Version: "1", EvalSet: "e"}, {ModelLine: "m", Version: "1", EvalSet: "e", Task: "detect"}},
 		Round: loop.Round{Campaign: campaign, Number: number, Seed: 1<<64 - 1, SpaceVersion: 1, PolicyVersion: 4, Strategy: decide.StrategyHone, Evidence: digestOf(77),
@@ -38,16 +38,27 @@ func TestLineage(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	outcome := func(example string, source space.Source, codes ...loop.Code) loop.Outcome {
-		return loop.Outcome{Example: example, Group: example, Scenario: codes, Origin: evidence.Real, Source: source}
+	boostedSlice := []loop.Code{1, 1, 1, 0}
+	outcome := func(example string, source space.Source, scenario []loop.Code) loop.Outcome {
+		return loop.Outcome{Example: example, Group: example, Scenario: scenario, Origin: evidence.Real, Source: source}
 	}
-	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"},
-		outcome("in", space.SourceTarget, 1, 1, 1, 0), outcome("void", space.SourceTarget, 1, 1, 1, 0), outcome("pinned", space.SourcePinned, 1, 1, 1, 0),
-		outcome("elsewhere", space.SourceMixture, 1, 0, 1, 0), outcome("unknown", space.SourceTarget, 1, space.Unknown, 1, 0)), 1)
-	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "exam@1"}, outcome("exam", space.SourceTarget, 1, 1, 1, 0)))
-	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"}, outcome("later", space.SourceTarget, 1, 1, 1, 0)))
-	w.add(loop.Change{Round: decided("c", 1)})
-	first := decided("c0", 1)
+
+	// Each example's name says why it is, or is not, a cause of the boosted sample.
+	const voidRow = 1
+	evidenceSet := loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"}
+	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, evidenceSet,
+		outcome("in the slice", space.SourceTarget, boostedSlice),
+		outcome("void", space.SourceTarget, boostedSlice),
+		outcome("pinned", space.SourcePinned, boostedSlice),
+		outcome("in another slice", space.SourceMixture, []loop.Code{1, 0, 1, 0}),
+		outcome("of an unknown level", space.SourceTarget, []loop.Code{1, space.Unknown, 1, 0}),
+	), voidRow)
+	otherSet := loop.Post{ModelLine: "m", Version: "1", EvalSet: "exam@1"}
+	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, otherSet, outcome("of another set", space.SourceTarget, boostedSlice)))
+	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, evidenceSet, outcome("after the evidence", space.SourceTarget, boostedSlice)))
+
+	w.add(loop.Change{Round: boostedRound("c", 1)})
+	first := boostedRound("c0", 1)
 	first.Round.Evidence, first.Models, first.EvidenceKey, first.Sequence = loop.Digest{}, nil, "", 0
 	w.add(loop.Change{Round: first})
 	boosted := sample("c", loop.Name{Round: 1, Component: 1, Index: 4}, 1, 1, 1, 0)
@@ -56,30 +67,62 @@ func TestLineage(t *testing.T) {
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, boosted, base, without))
 	v := w.run(t.TempDir()).latest(w)
 
-	query := `SELECT policy, policy_version, evidence, evidence_sequence, slice, sentence, model_line, model_version, age, example, correct
-		FROM shapes.lineage WHERE digest = ? ORDER BY example`
-	equalLines(t, "of a boosted sample", v.table(query, boosted.Digest.String()), []string{
-		fmt.Sprintf("p|4|%s|3|select=🙂 ∧ size=large ∧ glove=yes|it's bad|m|1|0|in|false", digestOf(77))})
-	// A digest that another query tells leads there as one that is written.
-	equalLines(t, "of a sample that is found", v.table(`SELECT example, correct FROM shapes.lineage_of((SELECT digest FROM shapes.samples WHERE round = 1 AND component = 1))`), []string{"in|false"})
-	equalLines(t, "of what is no digest", v.table(`SELECT example FROM shapes.lineage_of('none')`), nil)
-	var examples []string
-	for _, line := range v.table(query, base.Digest.String()) {
-		examples = append(examples, strings.Split(line, "|")[9])
+	provenance := fmt.Sprintf("%s|evidence/1/ab/abc", digestOf(77))
+	for name, c := range map[string]struct {
+		query string
+		want  []string
+	}{
+		"a boosted sample leads to its round's policy and evidence": {
+			query: `SELECT policy, policy_version, evidence, evidence_sequence FROM shapes.lineage WHERE digest = $boosted`,
+			want:  []string{fmt.Sprintf("p|4|%s|3", digestOf(77))},
+		},
+		"a boosted sample leads to its slice, and to the outcomes in it": {
+			query: `SELECT slice, sentence, model_line, model_version, age, example, correct
+				FROM shapes.lineage WHERE digest = $boosted`,
+			want: []string{"select=🙂 ∧ size=large ∧ glove=yes|it's bad|m|1|0|in the slice|false"},
+		},
+		"a digest from a subquery leads to the same outcomes": {
+			query: `SELECT example, correct
+				FROM shapes.lineage_of((SELECT digest FROM shapes.samples WHERE round = 1 AND component = 1))`,
+			want: []string{"in the slice|false"},
+		},
+		"a text that is no digest leads nowhere": {query: `SELECT example FROM shapes.lineage_of('none')`},
+		"a base sample leads to all the evidence": {
+			query: `SELECT example FROM shapes.lineage WHERE digest = $base ORDER BY example`,
+			want:  []string{"in another slice", "in the slice", "of an unknown level"},
+		},
+		"a sample without evidence leads only to its policy": {
+			query: `SELECT policy, policy_version, evidence, evidence_sequence, slice, sentence, model_line, model_version,
+				age, example, correct FROM shapes.lineage WHERE digest = $without`,
+			want: []string{"p|4|<nil>|0|everything|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>"},
+		},
+		"an outcome leads back to the boosted sample": {
+			query: `SELECT DISTINCT digest FROM shapes.lineage WHERE example = 'in the slice' AND sentence IS NOT NULL`,
+			want:  []string{boosted.Digest.String()},
+		},
+		"a round has its policy, settings and evidence": {
+			query: `SELECT * EXCLUDE (decided_at, settings_for) REPLACE (settings::VARCHAR AS settings)
+				FROM rounds WHERE campaign = 'c'`,
+			want: []string{"c|1|shapes|1|p|4|hone|{fidelity=draft}|" + provenance + "|3|3|18446744073709551615|0.5|0.125|0.25"},
+		},
+		"only a boosted component has a reason": {
+			query: `SELECT * EXCLUDE (campaign, round, fixed, levels), fixed::VARCHAR, levels::VARCHAR
+				FROM components WHERE campaign = 'c' ORDER BY ALL`,
+			want: []string{
+				"evaluation|0|everything|0.5|5|target|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|4|hone|{}|{}",
+				"evaluation|1|everything|0.5|5|mixture|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|4|hone|{}|{}",
+				"train|0|everything|0.75|30|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|4|hone|{}|{}",
+				"train|1|select=🙂 ∧ size=large ∧ glove=yes|0.25|10|<nil>|40|30|0.7|2.5|0.001|it's bad|1|failing_slices|<nil>|4|hone|{select=🙂, size=large, glove=yes}|{select=[🙂], size=[large], glove=[yes]}",
+			},
+		},
+	} {
+		query := strings.NewReplacer(
+			"$boosted", literal(boosted.Digest.String()),
+			"$base", literal(base.Digest.String()),
+			"$without", literal(without.Digest.String()),
+		).Replace(c.query)
+		equalLines(t, name, v.table(query), c.want)
 	}
-	equalLines(t, "of a base sample", examples, []string{"elsewhere", "in", "unknown"})
-	equalLines(t, "of a sample without evidence", v.table(query, without.Digest.String()), []string{
-		"p|4|<nil>|0|everything|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>"})
-	equalLines(t, "back", v.table(`SELECT DISTINCT digest FROM shapes.lineage WHERE example = 'in' AND sentence IS NOT NULL`), []string{boosted.Digest.String()})
-
-	equalLines(t, "rounds", v.table(`SELECT * EXCLUDE (decided_at, settings_for) REPLACE (settings::VARCHAR AS settings) FROM rounds WHERE campaign = 'c'`), []string{
-		fmt.Sprintf("c|1|shapes|1|p|4|hone|{fidelity=draft}|%s|evidence/1/ab/abc|3|3|18446744073709551615|0.5|0.125|0.25", digestOf(77))})
-	equalLines(t, "components", v.table(`SELECT * EXCLUDE (campaign, round, fixed, levels), fixed::VARCHAR, levels::VARCHAR FROM components WHERE campaign = 'c' ORDER BY ALL`), []string{
-		"evaluation|0|everything|0.5|5|target|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|4|hone|{}|{}",
-		"evaluation|1|everything|0.5|5|mixture|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|4|hone|{}|{}",
-		"train|0|everything|0.75|30|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|4|hone|{}|{}",
-		"train|1|select=🙂 ∧ size=large ∧ glove=yes|0.25|10|<nil>|40|30|0.7|2.5|0.001|it's bad|1|failing_slices|<nil>|4|hone|{select=🙂, size=large, glove=yes}|{select=[🙂], size=[large], glove=[yes]}",
-	})
 }
 
 // I10: what fixes a run of levels was caused by outcomes at any of them; and a
@@ -95,7 +138,7 @@ func TestLineageOfRuns(t *testing.T) {
 	}
 
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"}, outcomes...))
-	round := decided("c", 1)
+	round := boostedRound("c", 1)
 	round.Space, round.Round.Components = s.Name, nil
 	for i, slice := range []loop.Slice{nil, {{Factor: 0, Level: 1, Run: 1}}, {{Factor: 0, Level: 1}}, {{Factor: 0, Level: 1, Run: 2}}} {
 		round.Round.Components = append(round.Round.Components, space.Component{Domain: loopsample.Train, Number: i, Share: 1 << 30, Quota: 10, Slice: slice})
@@ -105,13 +148,13 @@ func TestLineageOfRuns(t *testing.T) {
 	boosted := sample("c", loop.Name{Round: 1, Component: 1}, 2)
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, boosted))
 	v := w.run(t.TempDir()).latest(w)
-	equalLines(t, "of a run", v.table(`SELECT slice, example FROM tempo.lineage WHERE digest = ? ORDER BY example`, boosted.Digest.String()),
+	equalLines(t, "a sample of a run leads to the outcomes at all its levels", v.table(`SELECT slice, example FROM tempo.lineage WHERE digest = ? ORDER BY example`, boosted.Digest.String()),
 		[]string{"speed=walk..trot|trot", "speed=walk..trot|walk"})
-	equalLines(t, "fixed", v.table(`SELECT component, fixed::VARCHAR, levels::VARCHAR, coalesce(list_has_all(levels['speed'], list_value('walk', 'trot')), true)
+	equalLines(t, "only a single level is fixed", v.table(`SELECT component, fixed::VARCHAR, levels::VARCHAR, coalesce(list_has_all(levels['speed'], list_value('walk', 'trot')), true)
 		FROM components ORDER BY ALL`), []string{
 		"0|{}|{}|true", "1|{speed=walk..trot}|{speed=[walk, trot]}|true", "2|{speed=walk}|{speed=[walk]}|false",
 		"3|{speed=walk..run}|{speed=[walk, trot, run]}|true"})
-	equalLines(t, "of no component", v.table(`SELECT list_has_all(['speed'], map_keys(f)), coalesce(list_has_all(f['speed'], list_value('walk')), true)
+	equalLines(t, "a slice without levels fixes nothing", v.table(`SELECT list_has_all(['speed'], map_keys(f)), coalesce(list_has_all(f['speed'], list_value('walk')), true)
 		FROM (SELECT coalesce(c.levels, MAP {}) AS f FROM (SELECT 9 AS component) LEFT JOIN components c USING (component))`), []string{"true|true"})
 }
 
@@ -128,14 +171,14 @@ func TestLineageByMetric(t *testing.T) {
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1"}, outcome("scored", .3), outcome("not", nan), outcome("loss", nan)))
 
 	for number, metric := range []string{"", "iou", "loss", "angle"} {
-		round := decided("c", number+1)
+		round := boostedRound("c", number+1)
 		round.Space, round.Round.Components = s.Name, round.Round.Components[:1]
 		round.Models = []loop.EvidenceModel{{ModelLine: "m", Version: "1", Metric: metric}}
 		w.add(loop.Change{Round: round})
 		w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: number + 1}, 0, 0, 0, space.Absent)))
 	}
 
-	equalLines(t, "by metric", w.run(t.TempDir()).latest(w).table(`SELECT round, string_agg(example, ' ' ORDER BY example) FROM measured.lineage GROUP BY ALL ORDER BY ALL`),
+	equalLines(t, "a round leads to the outcomes that fail by its metric", w.run(t.TempDir()).latest(w).table(`SELECT round, string_agg(example, ' ' ORDER BY example) FROM measured.lineage GROUP BY ALL ORDER BY ALL`),
 		[]string{"1|loss not scored", "2|scored", "3|loss", "4|<nil>"})
 }
 
@@ -145,7 +188,7 @@ func TestResolve(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	w.add(loop.Change{Round: decided("c", 1)})
+	w.add(loop.Change{Round: boostedRound("c", 1)})
 	train := sample("c", loop.Name{Round: 1, Component: 1, Index: 1}, 1, 1, 1, 0)
 	target := sample("c", loop.Name{Domain: loopsample.Evaluation, Round: 1, Component: 0, Index: 1}, 0, 0, 0, space.Absent)
 	mixture := sample("c", loop.Name{Domain: loopsample.Evaluation, Round: 1, Component: 1, Index: 1}, 2, 1, 0, space.Absent)
@@ -272,8 +315,8 @@ func TestImported(t *testing.T) {
 			t.Errorf("from %d: %s, %v; want %s", from, text, err, want)
 		}
 	}
-	equalLines(t, "lineage", v.table(`SELECT count(*) FROM shapes.lineage WHERE campaign = 'photos'`), []string{"0"})
-	equalLines(t, "origins", v.table(`SELECT campaign, example, origin FROM shapes.samples WHERE "index" = 0 ORDER BY ALL`),
+	equalLines(t, "imported samples have no lineage", v.table(`SELECT count(*) FROM shapes.lineage WHERE campaign = 'photos'`), []string{"0"})
+	equalLines(t, "an imported sample keeps its example and origin", v.table(`SELECT campaign, example, origin FROM shapes.samples WHERE "index" = 0 ORDER BY ALL`),
 		[]string{"aaa|<nil>|<nil>", "photos|a|real", "photos|a|real"})
 }
 
@@ -345,7 +388,7 @@ func TestManyAtOnce(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	w.add(loop.Change{Round: decided("c", 1)})
+	w.add(loop.Change{Round: boostedRound("c", 1)})
 	v := w.run(t.TempDir()).latest(w)
 	write := func(key, query string) loop.Object {
 		object := loop.Object{Key: key, Rows: n}
@@ -434,7 +477,7 @@ func TestLargestRound(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
-	large := decided("many", 1)
+	large := boostedRound("many", 1)
 	large.Round.Components = nil
 	for i := range space.MaxRequests {
 		large.Round.Components = append(large.Round.Components, space.Component{Domain: loopsample.Train, Number: i, Over: space.OverTarget, Share: 1 << 32 / space.MaxRequests, Quota: 1,

@@ -28,9 +28,15 @@ OPTIONAL = re.compile(rf"\b(bpy{TRAINING})\b|\+SKIP", re.IGNORECASE)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Leave out the large tests if HONE_LONG is medium, and in .ci/clients the tests that .ci/python has run."""
-    if os.environ.get("HONE_LONG") == "medium":
+    """Leave out the tests above the size HONE_LONG, and in .ci/clients those that .ci/python has run.
+
+    A test that needs the binary is medium, unless it is marked as large.
+    """
+    size = os.environ.get("HONE_LONG")
+    if size in ("small", "medium"):
         items[:] = [item for item in items if not item.get_closest_marker("large")]
+    if size == "small":
+        items[:] = [item for item in items if "binary" not in getattr(item, "fixturenames", ())]
     if os.environ.get("HONE_CLIENTS") and not os.environ.get("HONE_EXHAUSTIVE"):
         items[:] = filter(may_be_skipped, items)
 

@@ -35,7 +35,7 @@ func pythonProject(t *testing.T, library, script string) (packageDir string) {
 	t.Helper()
 	python, err := exec.LookPath("python3")
 	if err != nil {
-		t.Skip("needs python3")
+		long.Missing(t, "needs python3")
 	}
 	python, _ = filepath.EvalSymlinks(python)
 	t.Chdir(t.TempDir())
@@ -48,7 +48,7 @@ func pythonProject(t *testing.T, library, script string) (packageDir string) {
 	t.Setenv("PYTHONPATH", "")
 	packages, _ := exec.Command("python3", "-c", "import site; print(site.getsitepackages()[0], end='')").Output()
 	if !bytes.HasPrefix(packages, []byte(environment)) {
-		t.Skip("python3 is only a wrapper")
+		long.Missing(t, "python3 is only a wrapper")
 	}
 
 	// By the clock, the import takes an hour.

@@ -15,6 +15,7 @@ import (
 	"hone/cmd/cli/datacmd"
 	"hone/examples/shapes"
 	"hone/tests/await"
+	"hone/tests/long"
 )
 
 // site is a machine without any way out, on which a batch system places workers of the server that
@@ -34,13 +35,13 @@ func newSite(t *testing.T, programs ...string) *site {
 
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(err)
+			long.Missing(t, "%v", err)
 		}
 	}
 
 	net, err := newNetwork(t)
 	if err != nil {
-		t.Skipf("it needs a network of its own: %v", err)
+		long.Missing(t, "it needs a network of its own: %v", err)
 	}
 
 	net.host("box")

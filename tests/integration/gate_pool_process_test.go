@@ -116,10 +116,13 @@ func TestGatePool(t *testing.T) {
 			t.Errorf("%s has %d faulty samples", dataset, n)
 		}
 	}
-	table, err := c.client.SQL(c.ctx, "SELECT DISTINCT judge IN ('g1', 'g2') FROM (SELECT judge FROM shapes.samples UNION SELECT judge FROM shapes.verdicts)", 0)
-	if err != nil || fmt.Sprint(table.Rows) != "[[true]]" {
-		t.Errorf("rows name other judges: %v, %v", table.Rows, err)
-	}
+	c.await("the rows to name only the sound machines", func() error {
+		const others = `SELECT campaign, gate, judge FROM (
+			SELECT campaign, '' AS gate, judge FROM shapes.samples UNION SELECT campaign, gate, judge FROM shapes.verdicts
+		) WHERE judge IS NULL OR judge NOT IN ('g1', 'g2')`
+		table, err := c.client.SQL(c.ctx, others, 0)
+		return await.That(err == nil && len(table.Rows) == 0, err, table.Rows)
+	})
 
 	c.await("the hold to survive the server", func() error {
 		connected := machines()

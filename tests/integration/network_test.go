@@ -165,7 +165,7 @@ func TestNetworkCuts(t *testing.T) {
 	long.Large(t)
 	n, err := newNetwork(t)
 	if err != nil {
-		t.Skip("no network namespaces here: ", err)
+		long.Missing(t, "no network namespaces here: %v", err)
 	}
 
 	a, b := n.host("a"), n.host("b")

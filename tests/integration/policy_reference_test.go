@@ -108,7 +108,7 @@ func TestAnEditedFileChangesNoOtherCampaignC52(t *testing.T) {
 	c.types("policy promote "+bolder, 4)
 	c.types("policy promote "+boldest, 3)
 	c.types("policy promote careful@3", 0, "careful@4 created")
-	c.types("policy rollback careful@2 --reason bolder", 0, "campaign later switches from careful@1 to careful@5")
+	c.types("policy rollback careful@2 --reason bolder", 0, "campaign later keeps careful@1, because it is not ahead of version 2")
 
 	// The printed settings are the same policy.
 	_, settings := c.hone("policy", "show", "careful")

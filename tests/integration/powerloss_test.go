@@ -14,6 +14,7 @@ import (
 	"hone/dataset/lake"
 	"hone/internal/fault"
 	"hone/loop"
+	"hone/tests/long"
 	"hone/tests/powerloss"
 )
 
@@ -21,7 +22,7 @@ import (
 // power; and if the lake forgot to sync, as a planted bug has it do, one is not.
 func TestObjectsOutliveLossOfPower(t *testing.T) {
 	if err := powerloss.Supported(); err != nil {
-		t.Skip(err)
+		long.Missing(t, "%v", err)
 	}
 
 	for _, plant := range []string{"", "forget a sync"} {

@@ -26,7 +26,7 @@ func (c *crew) nginx(token string, servers []string) (asPage, byDefault string) 
 	installed := exec.Command("../../.ci/tool", "nginx", "-v")
 	installed.Env = append(os.Environ(), "HONE_INSTALLED_ONLY=1")
 	if err := installed.Run(); err != nil {
-		t.Skip("there is no nginx; .ci/tool nginx -v installs it")
+		long.Missing(t, "there is no nginx; .ci/tool nginx -v installs it")
 	}
 
 	var text string

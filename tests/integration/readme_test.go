@@ -42,7 +42,7 @@ type echoed struct{ page, text string }
 func newReader(t *testing.T) *reader {
 	t.Helper()
 	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
+		long.Missing(t, "python3 is not installed")
 	}
 
 	binary, address := honeBinary(t), ports.ReserveRange(t, 2)

@@ -15,13 +15,14 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"hone/coordinator/state"
+	"hone/tests/long"
 )
 
 // TestReleasedHistory lets a server live through testdata/history/history.sh, and keeps its
 // directory, a snapshot, and its answers to questions.txt for the builds to come.
 func TestReleasedHistory(t *testing.T) {
 	if !*release {
-		t.Skip("writes what a release keeps, and is run by `just release`")
+		long.Missing(t, "writes what a release keeps, and is run by `just release`")
 	}
 
 	c := newCrew(t, patient(t))

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/tests/long"
 	"hone/tests/released"
 )
 
@@ -26,7 +27,7 @@ func TestReleasedRoutes(t *testing.T) {
 		if os.Getenv("CI") != "" {
 			t.Fatalf("%v\n%s", err, out)
 		}
-		t.Skipf("OpenAPI documents are compared by oasdiff: %s", out)
+		long.Missing(t, "OpenAPI documents are compared by oasdiff: %s", out)
 	}
 
 	promised, err := gzip.NewReader(bytes.NewReader(released.Routes))

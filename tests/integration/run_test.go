@@ -48,7 +48,7 @@ hone.serve(make)
 func smallProject(t *testing.T, changes map[string]string) string {
 	t.Helper()
 	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
+		long.Missing(t, "python3 is not installed")
 	}
 
 	files := map[string]string{

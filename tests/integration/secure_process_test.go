@@ -201,7 +201,7 @@ func TestSecureClusterC34(t *testing.T) {
 func onlyForJustSecure(t *testing.T) {
 	t.Helper()
 	if os.Getenv("HONE_SECURE") == "" {
-		t.Skip("just secure runs it")
+		long.Missing(t, "just secure runs it")
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"hone/api"
 	"hone/internal/ports"
 	"hone/tests/await"
+	"hone/tests/long"
 )
 
 // keycloakSettings is the file for --sso, with the groups of testdata/keycloak-realm.json.
@@ -40,7 +41,7 @@ const keycloakPassword = "test-password"
 func TestKeycloak(t *testing.T) {
 	installation := os.Getenv("HONE_KEYCLOAK")
 	if installation == "" {
-		t.Skip("it needs Keycloak: run `just sso`")
+		long.Missing(t, "it needs Keycloak: run `just sso`")
 	}
 	k := startWithKeycloak(t, installation)
 

@@ -305,7 +305,7 @@ func startLabelStudio(t *testing.T, program, data string) string {
 func TestNightsWithARealLabelStudio(t *testing.T) {
 	program := os.Getenv("HONE_LABEL_STUDIO")
 	if program == "" {
-		t.Skip("it needs Label Studio: run .ci/run label-studio")
+		long.Missing(t, "it needs Label Studio: run .ci/run label-studio")
 	}
 	data := t.TempDir()
 	root := startLabelStudio(t, program, data)

@@ -61,26 +61,19 @@ type tally struct {
 // bytes in the lake.
 //
 // HONE_TORTURE=60m tortures one cluster after another for so long, five minutes each, until one fails, or with
-// HONE_TORTURE_ON=1 to the end. Without it, a short form runs on two clusters. HONE_TORTURE_SEED=N draws the torments
+// HONE_TORTURE_ON=1 to the end. Without it, a short form runs on one cluster. HONE_TORTURE_SEED=N draws the torments
 // of one cluster again. With an odd seed, the lake is a bucket, which needs the S3 server of package laketest. Where
 // there are no network namespaces, or no FUSE, the test does what is left, and says so.
 func TestTorture(t *testing.T) {
-	long.Large(t)
-	seed := rand.Uint64N(1e6)
-	if n, err := strconv.ParseUint(os.Getenv("HONE_TORTURE_SEED"), 10, 64); err == nil {
-		seed = n
-	}
-
+	long.Medium(t)
+	seed, err := strconv.ParseUint(os.Getenv("HONE_TORTURE_SEED"), 10, 64)
+	hasSeed := err == nil
 	if os.Getenv("HONE_TORTURE") == "" {
-		for _, seed := range []uint64{seed, seed + 1} {
-			t.Run(fmt.Sprintf("HONE_TORTURE_SEED=%d", seed), func(t *testing.T) {
-				total := tortured(t, seed, 8*time.Second, func(all []torment) []torment {
-					return slices.DeleteFunc(all, func(one torment) bool { return !slices.Contains(short[seed%2], one.name) })
-				})
-				total.report(t)
-			})
-		}
+		tortureBriefly(t, seed)
 		return
+	}
+	if !hasSeed {
+		seed = rand.Uint64N(1e6)
 	}
 
 	length, err := time.ParseDuration(os.Getenv("HONE_TORTURE"))
@@ -105,6 +98,20 @@ func TestTorture(t *testing.T) {
 	}
 
 	t.Log("in all:")
+	total.report(t)
+}
+
+// I1 to I8: the short form of [TestTorture] with a lake in a bucket.
+func TestTortureWithABucket(t *testing.T) {
+	long.Large(t)
+	tortureBriefly(t, 1)
+}
+
+// tortureBriefly applies each torment of the short form once.
+func tortureBriefly(t *testing.T, seed uint64) {
+	total := tortured(t, seed, 8*time.Second, func(all []torment) []torment {
+		return slices.DeleteFunc(all, func(one torment) bool { return !slices.Contains(short[seed%2], one.name) })
+	})
 	total.report(t)
 }
 

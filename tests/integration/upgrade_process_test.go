@@ -203,7 +203,7 @@ func (u *upgrade) importReferences() {
 func releaseBinary(t *testing.T, commit string) string {
 	dir := os.Getenv("HONE_RELEASES")
 	if dir == "" {
-		t.Skip("run just upgrades")
+		long.Missing(t, "run just upgrades")
 	}
 	return filepath.Join(dir, "hone-"+commit)
 }

@@ -6,7 +6,7 @@
 //   - large, or any other value: also [Large] tests, as in .ci/run all
 //   - all: every test
 //
-// A test that the flag -run selects always runs.
+// A test that the flag -run selects always runs, or fails with what is [Missing].
 //
 // Repetitions of an expensive check run only if HONE_EXHAUSTIVE is set, as in `just exhaustive`.
 package long
@@ -51,6 +51,17 @@ func skipUnlessSelected(t *testing.T, s size) {
 	if s > largestSize(os.Getenv("HONE_LONG"), flag.Lookup("test.run").Value.String()) {
 		t.Skip("this test is long: select it with -run or HONE_LONG") // .ci/run recognises this text
 	}
+}
+
+// Missing ends a test that lacks something, such as a program or a privilege. A test that the flag -run has selected
+// fails, because "ok" would claim that it has run. Any other test is skipped. So is every test in CI, where .ci/run
+// has the list of those that may be.
+func Missing(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if flag.Lookup("test.run").Value.String() != "" && os.Getenv("CI") == "" {
+		t.Fatalf("this test cannot run: "+format, args...)
+	}
+	t.Skipf(format, args...)
 }
 
 // largestSize interprets the values of HONE_LONG and of the flag -run.

@@ -29,7 +29,7 @@ import (
 func mounted(t *testing.T) (d *Disk, at string) {
 	t.Helper()
 	if err := Supported(); err != nil {
-		t.Skip(err)
+		long.Missing(t, "%v", err)
 	}
 	dir := t.TempDir()
 	d, at = mount(t, dir)
@@ -356,7 +356,7 @@ func newDirectory() *node {
 func TestTwin(t *testing.T) {
 	long.Medium(t)
 	if err := Supported(); err != nil {
-		t.Skip(err)
+		long.Missing(t, "%v", err)
 	}
 
 	dir := t.TempDir()
@@ -519,7 +519,7 @@ func TestStall(t *testing.T) {
 // A full disk returns an error and keeps its data.
 func TestFull(t *testing.T) {
 	if err := Supported(); err != nil {
-		t.Skip(err)
+		long.Missing(t, "%v", err)
 	}
 
 	dir := t.TempDir()
@@ -579,7 +579,7 @@ func TestShow(t *testing.T) {
 // A file that has lost one of its names can be given another.
 func TestLinkedAgain(t *testing.T) {
 	if err := Supported(); err != nil {
-		t.Skip(err)
+		long.Missing(t, "%v", err)
 	}
 	d, at := mount(t, t.TempDir())
 	defer func() { must(t, d.Unmount()) }()

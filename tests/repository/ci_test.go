@@ -63,6 +63,7 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 		"HTTP handler":     {script: "commit server/httpapi/a/a.go", want: "skip race-servers: server/httpapi/a/a.go has changed"},
 		"packaging":        {script: "commit pyproject.toml", want: " python install\n"},
 		"all":              {arguments: "all", want: all},
+		"quick":            {arguments: "quick", want: "stages: format lint small-tests small-python processes\n"},
 		"named stages":     {arguments: "web lint", want: "stages: web lint\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -147,6 +148,35 @@ func TestCIContinuesAfterAFailedStage(t *testing.T) {
 
 	if err == nil || !strings.Contains(output, "FAIL deploy") || !strings.Contains(output, "ok   lint") || !strings.Contains(output, "\ndeploy.log\n") {
 		t.Errorf("got error %v and output\n%s\nwant a failed run in which lint passes, and the log of deploy", err, output)
+	}
+}
+
+func TestCIRepeatsOnlyTheStagesThatHaveNotPassedOnTheSameFiles(t *testing.T) {
+	long.Medium(t)
+	t.Chdir(root)
+	// Each of the two stages notes that it has run, and deploy fails while the file ../broken exists.
+	const firstRun = `
+		echo .ci/logs >.gitignore
+		sed -i.orig 's/^stages=.*/stages=(lint deploy)/' .ci/run
+		echo '[ "$1" = --download ] || echo lint >>../ran' >.ci/lint
+		echo '[ "$1" = --download ] || { echo deploy >>../ran; [ ! -e ../broken ]; }' >.ci/deploy
+		touch ../broken
+		.ci/run all >/dev/null || true
+		rm ../broken ../ran
+	`
+	for name, test := range map[string]struct{ edit, arguments, want string }{
+		"only the failed stage runs again":           {arguments: "all", want: "deploy"},
+		"a commit of the same files changes nothing": {edit: "git add --all; commit README.md", arguments: "all", want: "deploy"},
+		"a new source file repeats the passed stage": {edit: "change a.go", arguments: "all", want: "deploy lint"},
+		"a named stage always runs":                  {arguments: "lint", want: "lint"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			script := firstRun + test.edit + "\n.ci/run " + test.arguments + " >/dev/null; sort ../ran | xargs"
+			output, err := inRepository(t, script)
+			if err != nil || !strings.HasSuffix("\n"+output, "\n"+test.want+"\n") {
+				t.Errorf("got error %v and output\n%s\nwant %q", err, output, test.want)
+			}
+		})
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"hone/tests/long"
 )
 
 // A full disk: no file that is not whole has a final name, the words say where
@@ -18,7 +20,7 @@ func TestExportToAFullDisk(t *testing.T) {
 		t.Run(format, func(t *testing.T) {
 			disk := t.TempDir()
 			if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=288k"); err != nil {
-				t.Skipf("mounting needs root: %v", err)
+				long.Missing(t, "mounting needs root: %v", err)
 			}
 
 			defer func() {

@@ -12,6 +12,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"hone/internal/ports"
+	"hone/tests/long"
 )
 
 // The credentials of the server's only user.
@@ -23,7 +24,7 @@ const (
 // Bucket starts a server with an empty bucket and stops it when the test ends. It returns the bucket's URL for `hone
 // serve --lake`, and the directory in which the server stores each object as a file of the same name. It sets
 // environment variables that point this process and its children at the server. Building the server takes minutes, so
-// if it is not installed the test is skipped, or fails in CI.
+// if it is not installed, see [long.Missing].
 func Bucket(t testing.TB) (url, dir string) {
 	t.Helper()
 	if testing.Short() {
@@ -35,10 +36,7 @@ func Bucket(t testing.TB) (url, dir string) {
 	installed.Env = append(os.Environ(), "HONE_INSTALLED_ONLY=1")
 
 	if out, err := installed.CombinedOutput(); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("%s: %v\n%s", program, err, out)
-		}
-		t.Skipf("no S3 server is available: %s: %v\n%s", program, err, out)
+		long.Missing(t, "no S3 server is available: %s: %v\n%s", program, err, out)
 	}
 
 	address := ports.Reserve(t)

@@ -13,8 +13,23 @@ import (
 	"hone/internal/lists"
 )
 
-// A generator may keep caches and logs in the project. So when a call ends, its new files are published: they are added
-// to the project, and later calls may change or remove them. Of the user's files, only logs grow; the others get versions.
+// A generator may keep caches and logs in the project. When a call ends, this file decides where each of its changes goes.
+//
+// The invariant is that no byte of the user's is replaced or removed (C42). Every path is therefore in one of two states:
+//
+//   - Free: nothing is there, or a call has put the file there and its stamp still equals that in Project.published.
+//     An edit by the user changes the stamp, and so makes the file the user's.
+//   - The user's: any other path.
+//
+// A change to a free path is published: it is made in the project, where the user and later calls see it. A change to a
+// path of the user's becomes a version instead, which only later calls see (versions.go). There are three exceptions:
+//
+//   - Lines that a call has appended to a log are appended to the user's log, which loses nothing.
+//   - Once a file of a folder has a version, the folder is frozen for that call: its new files get versions too. In the
+//     project, they would not fit the unchanged files beside them.
+//   - A private call publishes only its logs.
+//
+// The caller of publish holds Project.mu, so calls are published one at a time, in the order in which they end.
 
 // publishedFile is a file or folder that calls have written to the project.
 type publishedFile struct {

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"hone/tests/long"
 )
 
 func TestFilesBehindLinksAndInFoldersOfAnyNameAreProtectedC42(t *testing.T) {
@@ -56,7 +58,7 @@ func TestAnUnsurveyedFolderIsNotSearchedButProtectedC42(t *testing.T) {
 func TestInAUserNamespaceACallWritesIntoTheFolderOfAnotherGroup(t *testing.T) {
 	f := newFixture(t, map[string]string{"cache/old": ""})
 	if os.Chown("cache", -1, os.Getegid()+1) != nil {
-		t.Skip("needs root")
+		long.Missing(t, "needs root")
 	}
 	before := needsUserNamespace
 	needsUserNamespace = true

@@ -13,6 +13,23 @@ import (
 	"hone/runner/project"
 )
 
+// The Python package's callback writes a file for each set that it sees, and must guess which one is the test. Only the
+// project knows which files it names, and which sets steer. So the callback decides nothing: it leaves what it knows
+// in a note beside the file, and followNote decides.
+//
+// The invariant is that the verdict never rests on data that have steered, nor on a guess between several sets. For a
+// set of the project, the first row that applies gives the result:
+//
+//	the file                    the set           result
+//	is missing                  any               an error with the note's Problem, or the line for each of its Choices
+//	has no Warning              any               the file is read
+//	has a Warning               steers            the file is read
+//	... and an unnamed Last     gives a verdict   an error: the test may be that other file
+//	... and is SameAs another   gives a verdict   an error, if that other set steers
+//	has any other Warning       gives a verdict   the file is read, and the user is warned once
+//
+// Before that, the file is replaced by the note's Last if the project names all the Rivals.
+
 const noteSuffix = ".note"
 
 // isCallbackState reports whether a callback has written a file in {results} that has no results.
@@ -21,8 +38,7 @@ func isCallbackState(name string) bool {
 	return isNote || strings.HasPrefix(name, ".hone-sets-")
 }
 
-// callbackNote is what a callback of the Python package leaves beside a set's file, as FILE.note. The callback does not
-// know which of its files the project names, nor which sets steer.
+// callbackNote is what a callback of the Python package leaves beside a set's file, as FILE.note.
 type callbackNote struct {
 	// Problem says why the file is missing, and Warning why it may be wrong for a verdict.
 	Problem, Warning string
