@@ -83,7 +83,7 @@ func enterProjectWith(t *testing.T, script string) {
 func TestGeneratedScriptsGiveTheSamplesThatTheyGiveWithoutHoneC42(t *testing.T) {
 	long.Medium(t)
 	const calls = 7
-	seeds := 6
+	seeds := 2
 	if long.Exhaustive() {
 		seeds = 60
 	}

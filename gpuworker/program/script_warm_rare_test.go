@@ -45,7 +45,7 @@ func wantColdBytes(t *testing.T, calls []rareCall) warmRun {
 }
 
 func TestACallThatCouldAffectItsLibrariesStartsColdC45(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	const library = `import math, random, sys
 options = getattr(sys.modules.get("options"), "values", None)
 seen = repr([os.getenv("LIGHT"), math.pi, os.path.exists("flag"), "--night" in sys.argv, options, "src" in sys.path])`

@@ -136,7 +136,7 @@ print(random.random(), random.Random().random(), library.generator.random(), set
 
 // From Python 3.14 on, the workers are children of a fork server, which imports the script again.
 func TestWarmCallsSeedTheWorkersOfAPool(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	pythonProject(t, "", "")
 	putFile(t, "draw.py", `import multiprocessing, random, library
 def draw(): return random.random()

@@ -104,7 +104,7 @@ func (d driftSimulation) alarms(t *testing.T, seed int, jump float64) (days []in
 }
 
 func TestFalseAlarmsAndDelayOfDrift(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	daily := []int{1}
 	weekly := []int{7}
 	for _, d := range []driftSimulation{
@@ -164,7 +164,7 @@ func (d driftSimulation) shifts(seed int, jump float64) (days []int) {
 }
 
 func TestFalseAlarmsAndDelayOfShifts(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	daily := []int{1}
 	for _, d := range []driftSimulation{
 		{"daily", daily, 1000, .2, 0, 70, 365, .5, 5},

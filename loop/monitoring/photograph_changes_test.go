@@ -89,7 +89,7 @@ func TestAChangeOfTheImagesLastsUntilTheyReturnOrItIsTheNorm(t *testing.T) {
 }
 
 func TestFalseAlarmsAndDelayOfImages(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	for _, c := range []struct {
 		name           string
 		camera         simulatedCamera

@@ -213,7 +213,7 @@ func tabulatedDays() []days {
 
 // The figures of bench/SIMULATIONS.md are this test's log.
 func TestFalseAlertsAndDelay(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	doubled := change{name: "doubled", factor: 2}
 	darker := change{name: "darker", darker: true}
 	unexplained := change{name: "darker, unexplained", darker: true, mayNameMixture: true}

@@ -110,7 +110,7 @@ func checkAllBetween(t *testing.T, what string, values []float64, low, high floa
 //
 // Without forgetting, a preference puts up to 96 % into the narrow range.
 func TestAYearInASteadyDeploymentNeitherCollapsesNorOscillates(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	for _, world := range []struct {
 		night                         string
 		samples                       uint64
@@ -143,7 +143,7 @@ func TestAYearInASteadyDeploymentNeitherCollapsesNorOscillates(t *testing.T) {
 }
 
 func TestAChangeInRound300IsFollowedAsFastAsOneInRound10(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	for name, next := range nights {
 		t.Run(name, func(t *testing.T) {
 			delayAfter := func(round int) int {

@@ -147,6 +147,7 @@ def test_random_words_end_with_a_verdict_of_no_gain(binary: str, tmp_path: Path)
     assert verdict["accuracy"] == verdict["control_accuracy"] == 0.25
 
 
+@pytest.mark.large
 def test_the_project_ends_with_judged_conversations_despite_server_errors(binary: str, tmp_path: Path) -> None:
     statuses = iter([500, *80 * [504]])  # more than the client retries by itself
 

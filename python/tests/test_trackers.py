@@ -70,6 +70,7 @@ def test_the_runs_of_mlflows_database_stay_apart(parts, logs, tmp_path):
         push(parts, "nan", path, "--sheet", "run=control-1", "--rename", "diverged=map")
 
 
+@pytest.mark.large
 def test_a_project_reads_the_logs_and_what_a_callback_saves_instead_of_posting(parts, logs, tmp_path):
     outcomes = {tracker: path + "#val" for tracker, path in LOGS.items()}
     outcomes["keras"] = "keras/*#run=control-1,val"  # several matches

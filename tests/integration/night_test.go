@@ -409,7 +409,7 @@ func (p *nightProject) editSettings(pattern, replacement string) {
 }
 
 func TestAModelWaitsUntilHoneCanTestItsFileC51(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "keep: 2")
 	p.editSettings(`(predict: '.*?',) `, "\n # $1\n ")
@@ -428,7 +428,7 @@ func TestAModelWaitsUntilHoneCanTestItsFileC51(t *testing.T) {
 }
 
 func TestARepairedPredictMeasuresProductionAgain(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "keep: 2")
 	writeProjectFile(t, p.dir, "train.py", strings.Replace(nightTrainer, `"".join(rows)`, `"".join(rows[:45])`, 1))
@@ -443,7 +443,7 @@ func TestARepairedPredictMeasuresProductionAgain(t *testing.T) {
 }
 
 func TestAModelThatNeedsAnotherFileIsNotPromotedC51(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "keep: 2")
 	writeProjectFile(t, p.dir, "plan", "sound")
@@ -462,7 +462,7 @@ func TestAModelThatNeedsAnotherFileIsNotPromotedC51(t *testing.T) {
 }
 
 func TestATrainerThatChoosesItsCheckpointNeverSeesTheFixedSet(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "keep: 2")
 	writeProjectFile(t, p.dir, "train.py", nightTrainer+`load_best_model_at_end = True

@@ -64,7 +64,7 @@ func TestARollbackOnASharedServersPageWaitsForACommandInTheProjectC51(t *testing
 }
 
 func TestHoneOpenDeploysARollbackFromItsPageC51(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "on_promotion: 'cp {model} uploaded'")
 	p.play(1, "first", api.NightPromoted, "first")

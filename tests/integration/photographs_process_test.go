@@ -195,7 +195,7 @@ func TestEachDaysPhotographsBeginAndSteerARoundC48(t *testing.T) {
 }
 
 func TestATrainingJobsRoundsFollowTheRecentLabelledObjectsC48(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	y := newYard(t, yardFactors)
 	y.importDay("yard", 60, darkDay, 6)
@@ -243,7 +243,7 @@ func TestATrainingJobsRoundsFollowTheRecentLabelledObjectsC48(t *testing.T) {
 }
 
 func TestPhotographsOutsideTheCamerasRangesAreReportedC48(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	y := newYard(t, "{name: ground, levels: [bright]}, {name: size, levels: [small, large]}, "+
 		"{name: exposure, camera: exposure, range: [0.6, 1.1]}")

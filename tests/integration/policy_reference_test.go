@@ -117,7 +117,7 @@ func TestAnEditedFileChangesNoOtherCampaignC52(t *testing.T) {
 
 // I4: simulate, explain, round show and SQL have the same signals, shares and failures.
 func TestASimulationHasTheWordsAndFiguresOfTheExplanation(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := tuner{newCrew(t, patient(t))}
 	c.worker("w1", 2)

@@ -108,7 +108,7 @@ func TestPrivacyC31(t *testing.T) {
 
 // The report tells a boosted round, which is valid, from one that looks different.
 func TestAlignmentReport(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	s := newSignals(t, "", "samples: 10, rounds: 1, evaluation: {target: 400}")
 	s.published(1)
 	s.importImages("c.eval", 0, 400, "real", "", nil)

@@ -71,7 +71,7 @@ func TestReleasedProjects(t *testing.T) {
 const newExperimentNote = "A new experiment starts, because"
 
 func TestAFinishedExperimentWithOutdatedTermsKeepsItsResultButGetsNoFurtherSeed(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir := toolProject(t, begunProject)
 	run := func(args ...string) (result experiment.Result, notes string) {
