@@ -127,7 +127,7 @@ func TestContactSheet(t *testing.T) {
 // TestGolden pins the images' bytes (I4, C12): all randomness comes from the seed. A change needs a new version of
 // the generator.
 func TestGolden(t *testing.T) {
-	const want = "064f74e054f8f1cd5a4f96adf75469e2f301ee9b9bad0d0bca659688c74aae96"
+	const want = "39dfd80fd9a07c6039cdff6546713c4594e04674a1043f82ce9b8712014c4eab"
 	space, r := newRenderer(t, World{})
 	random := rand.New(rand.NewPCG(3, 4))
 	h := sha256.New()
@@ -139,7 +139,8 @@ func TestGolden(t *testing.T) {
 			if again, _ := mustRender(t, r, codes, seed); again != p {
 				t.Fatal("the same seed gives another picture")
 			}
-			h.Write(p[:])
+			file, _ := p.PNG() // it never fails
+			h.Write(file)
 		}
 	}
 

@@ -34,7 +34,13 @@ func inRepository(t *testing.T, script string) (string, error) {
 
 	shell := exec.CommandContext(t.Context(), "bash", "-ec", releasedRepository+script)
 	shell.Dir = dir
-	shell.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
+
+	// With a new build cache, each script would compile the standard library.
+	goCache, err := exec.Command("go", "env", "GOCACHE").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	shell.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "GOCACHE=" + strings.TrimSpace(string(goCache))}
 	output, err := shell.CombinedOutput()
 	return string(output), err
 }

@@ -42,7 +42,8 @@ func (l layers) of(folder string) (top string, isListed bool) {
 	return top, isListed
 }
 
-// Outside its own top-level folder, a package imports only from lower rows. Tests may import any package.
+// Outside its own top-level folder, a package imports only from lower rows. Tests may import any package, and so may
+// their helpers, such as laketest.
 func TestImportsPointToLowerRows(t *testing.T) {
 	t.Chdir(root)
 	rows, used := readLayers(t), map[string]bool{}
@@ -55,9 +56,10 @@ func TestImportsPointToLowerRows(t *testing.T) {
 
 		used[from] = true
 		for _, s := range files {
+			isTest := s.test || strings.HasSuffix(folder, "test")
 			for _, imported := range s.imports() {
 				other, ours := own(imported)
-				if to, _ := rows.of(other); ours && !s.test && to != from && rows[to] >= rows[from] {
+				if to, _ := rows.of(other); ours && !isTest && to != from && rows[to] >= rows[from] {
 					t.Errorf("%s (row %d) imports %s (row %d): declare an interface and pass the implementation in, or move the shared code to a lower row",
 						s.path, rows[from], other, rows[to])
 				}

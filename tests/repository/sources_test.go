@@ -79,7 +79,7 @@ var parsed = sync.OnceValues(func() (map[string][]source, error) {
 		if entry.IsDir() {
 			base := entry.Name()
 			// Skip the same folders as the go command. A folder with its own go.mod (bench/peers) is another module.
-			hidden := name != "." && (strings.HasPrefix(base, ".") || strings.HasPrefix(base, "_")) || base == "testdata" || base == "python"
+			hidden := name != "." && (strings.HasPrefix(base, ".") || strings.HasPrefix(base, "_")) || base == "testdata" || name == "python/src"
 			if nested, _ := filepath.Glob(filepath.Join(name, "go.mod")); hidden || name != "." && len(nested) > 0 {
 				return filepath.SkipDir
 			}

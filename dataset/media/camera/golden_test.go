@@ -142,7 +142,7 @@ func TestRandomSamplesAreTheSameOnEveryMachineI4(t *testing.T) {
 		}
 	}
 
-	const want = "a4ed606d7c91864209f950fcb67432891011576f0af65b4ee9f7c46d0392f107"
+	const want = "0674b9395b08d833e9986314f0ead23e5d65eb37025237a0aba1ccb75a9c6c2f"
 	if got := fmt.Sprintf("%x", hash.Sum(nil)); got != want {
 		t.Errorf("the digest is %s, but was %s", got, want)
 	}

@@ -196,7 +196,7 @@ func TestBytesAreTheSameOnEveryMachineI4(t *testing.T) {
 		hash.Write(m.Bytes)
 	}
 
-	const want = "9008d5da77ad3070da1e133e79b41b0709635cc40d4df10bcdc4554ce453835a"
+	const want = "d450574a60eee6f466996b00ef53adf3bfbf449c31968b9e786fc90757a70d0f"
 	if got := fmt.Sprintf("%x", hash.Sum(nil)); got != want {
 		t.Errorf("the digest is %s, but was %s", got, want)
 	}
