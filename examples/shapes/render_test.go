@@ -127,7 +127,7 @@ func TestContactSheet(t *testing.T) {
 // TestGolden pins the images' bytes (I4, C12): all randomness comes from the seed. A change needs a new version of
 // the generator.
 func TestGolden(t *testing.T) {
-	const want = "39dfd80fd9a07c6039cdff6546713c4594e04674a1043f82ce9b8712014c4eab"
+	const want = "e823d39d6469ff48f1dbec014d07e7917541d31aa431c393d9710c3d8add1f68"
 	space, r := newRenderer(t, World{})
 	random := rand.New(rand.NewPCG(3, 4))
 	h := sha256.New()

@@ -18,13 +18,14 @@ import (
 	"hone/tests/long"
 )
 
-// oddGate rejects the images whose size is a multiple of 16 bytes. If the file $1 exists, it passes everything.
+// oddGate rejects the images whose checksum is round, which is one in 16. The checksum of a PNG's data ends 13 bytes
+// before the file does. If the file $1 exists, the gate passes everything.
 const oddGate = `while read -r line; do
 	case $line in
 	'{"type":"describe"'*) echo '{"type":"description","protocol":1,"version":"1"}' ;;
 	*)
 		index=${line#*'"index":'} dir=${line#*'"dir":"'} file=${line#*'"image.png":"'} verdict=true
-		if [ ! -e "$1" ] && [ $(($(wc -c <"${dir%%\"*}/${file%%\"*}") % 16)) = 0 ]; then verdict='false,"reason":"its size is round"'; fi
+		if [ ! -e "$1" ] && [ $(($(tail -c 13 "${dir%%\"*}/${file%%\"*}" | od -An -tu1 -N1) % 16)) = 0 ]; then verdict='false,"reason":"its checksum is round"'; fi
 		echo "{\"type\":\"verdict\",\"index\":${index%%,*},\"accepted\":$verdict}"
 		echo '{"type":"done","samples":1}' ;;
 	esac
@@ -73,7 +74,7 @@ func TestGatePool(t *testing.T) {
 	})
 	c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{fmt.Sprintf(document, "first", 80)})
 	c.awaitDataset("first", 1)
-	if roundSizes(t, c, "first") == 0 {
+	if roundChecksums(t, c, "first") == 0 {
 		t.Fatal("the lenient machine passed no faulty sample, so there is nothing to catch")
 	}
 
@@ -112,7 +113,7 @@ func TestGatePool(t *testing.T) {
 		if now := show(name); now.Committed != samples || now.Abandoned != 0 {
 			t.Errorf("%s ends with %+v", name, now.Counts)
 		}
-		if n := roundSizes(t, c, dataset); n != 0 {
+		if n := roundChecksums(t, c, dataset); n != 0 {
 			t.Errorf("%s has %d faulty samples", dataset, n)
 		}
 	}
@@ -147,8 +148,8 @@ func TestGatePool(t *testing.T) {
 	}
 }
 
-// roundSizes counts the samples of a dataset's latest version that oddGate rejects.
-func roundSizes(t *testing.T, c *crew, dataset string) (n int) {
+// roundChecksums counts the samples of a dataset's latest version that oddGate rejects.
+func roundChecksums(t *testing.T, c *crew, dataset string) (n int) {
 	t.Helper()
 	latest, err := c.client.Dataset(c.ctx, dataset, 0)
 	if err != nil {
@@ -167,7 +168,7 @@ func roundSizes(t *testing.T, c *crew, dataset string) (n int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if slices.ContainsFunc(sample.Members, func(m loop.Member) bool { return m.Ext == "image.png" && len(m.Bytes)%16 == 0 }) {
+		if slices.ContainsFunc(sample.Members, func(m loop.Member) bool { return m.Ext == "image.png" && m.Bytes[len(m.Bytes)-13]%16 == 0 }) {
 			n++
 		}
 	}

@@ -142,7 +142,7 @@ func TestRandomSamplesAreTheSameOnEveryMachineI4(t *testing.T) {
 		}
 	}
 
-	const want = "0674b9395b08d833e9986314f0ead23e5d65eb37025237a0aba1ccb75a9c6c2f"
+	const want = "76a70456c8f67b5b3d57bbe84e06b98e827795ed756fadf02c6f1a48ef05fa9e"
 	if got := fmt.Sprintf("%x", hash.Sum(nil)); got != want {
 		t.Errorf("the digest is %s, but was %s", got, want)
 	}

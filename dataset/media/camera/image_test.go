@@ -196,7 +196,7 @@ func TestBytesAreTheSameOnEveryMachineI4(t *testing.T) {
 		hash.Write(m.Bytes)
 	}
 
-	const want = "d450574a60eee6f466996b00ef53adf3bfbf449c31968b9e786fc90757a70d0f"
+	const want = "de3013f0f973b5553fddfaa26cb96a1a957548fc80aa9254bf79acae31d919c2"
 	if got := fmt.Sprintf("%x", hash.Sum(nil)); got != want {
 		t.Errorf("the digest is %s, but was %s", got, want)
 	}

@@ -24,11 +24,43 @@ type Layout struct {
 	Palette, Alphas []byte
 }
 
-// compressors saves an allocation that costs several times as much as encoding a small image.
-var compressors = sync.Pool{New: func() any {
-	w, _ := zlib.NewWriterLevel(nil, zlib.BestSpeed) // the level is valid
-	return w
-}}
+// compressors makes and reuses compressors of a level. A new one costs several times as much as encoding a small image.
+type compressors struct {
+	level int
+	pool  sync.Pool
+}
+
+var (
+	withoutMatches = compressors{level: zlib.HuffmanOnly}
+	withMatches    = compressors{level: zlib.BestSpeed}
+)
+
+func (c *compressors) compress(data []byte) []byte {
+	w, isReused := c.pool.Get().(*zlib.Writer)
+	if !isReused {
+		w, _ = zlib.NewWriterLevel(nil, c.level) // the level is valid
+	}
+	defer c.pool.Put(w)
+
+	var stream bytes.Buffer
+	w.Reset(&stream)
+	_, _ = w.Write(data) // writing to memory does not fail
+	_ = w.Close()
+	return stream.Bytes()
+}
+
+// compress searches for repeated bytes only in an image with flat regions. In noise, that search finds nothing, and the
+// library would then store the rows without any compression.
+func compress(rows []byte) []byte {
+	stream := withoutMatches.compress(rows)
+	if isNoisy := len(stream) > len(rows)/2; isNoisy {
+		return stream
+	}
+	if searched := withMatches.compress(rows); len(searched) < len(stream) {
+		return searched
+	}
+	return stream
+}
 
 // File returns a file with rows that are already filtered.
 func File(layout Layout, filteredRows []byte) []byte {
@@ -44,14 +76,7 @@ func File(layout Layout, filteredRows []byte) []byte {
 		file = AppendChunk(file, "tRNS", layout.Alphas)
 	}
 
-	var stream bytes.Buffer
-	compressor := compressors.Get().(*zlib.Writer)
-	defer compressors.Put(compressor)
-	compressor.Reset(&stream)
-	_, _ = compressor.Write(filteredRows) // writing to memory does not fail
-	_ = compressor.Close()
-
-	file = AppendChunk(file, "IDAT", stream.Bytes())
+	file = AppendChunk(file, "IDAT", compress(filteredRows))
 	return AppendChunk(file, "IEND", nil)
 }
 
