@@ -37,7 +37,7 @@ func TestFiltersOnCurrentOutcomesPrecedeItsWindow(t *testing.T) {
 }
 
 func TestListingRepeatsChangesNoCurrentOutcome(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)

@@ -207,7 +207,7 @@ func (s *teamServer) countUploads() int {
 }
 
 func TestFilesAreSentOnlyWhenAWorkerJoinsC44(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	s := newTeamServer(t)
 	project := teamProject(t, "ann", map[string]string{"loss.png": "a figure"})
@@ -235,7 +235,7 @@ func TestFilesAreSentOnlyWhenAWorkerJoinsC44(t *testing.T) {
 }
 
 func TestAFailedRunLeavesNoDemandAndResumes(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	s := newTeamServer(t)
 	s.addWorker("gpu", t.TempDir(), "--run-code-of", "ann")

@@ -32,7 +32,7 @@ func (c *crew) wantHistory(line string, o api.HistoryOptions, want ...string) {
 }
 
 func TestEachCameraOfAnUnsealedVersionIsWatchedDayByDay(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")
@@ -74,7 +74,7 @@ func TestEachCameraOfAnUnsealedVersionIsWatchedDayByDay(t *testing.T) {
 }
 
 func TestGrowingSetsMetricsAndTotalsAreWatched(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")

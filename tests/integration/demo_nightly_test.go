@@ -15,7 +15,7 @@ import (
 
 // The demo's project has no generator of its own, so this is also the test of hone night on a fleet.
 func TestTheNightlyDemoRefusesAFaultyModelAndFollowsAChange(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 
 	dir := filepath.Join(t.TempDir(), "the demo's folder")

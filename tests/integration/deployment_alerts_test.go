@@ -124,7 +124,7 @@ func TestDriftAlertsBeginAndEndWithoutACampaignC49(t *testing.T) {
 }
 
 func TestDriftAlertsEndWithoutARetargetIfACampaignFollowsDeploymentC49(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	s := newStreet(t)
 	_, err := s.client.CreateCampaign(s.ctx,
@@ -187,7 +187,7 @@ func (s *street) importOutcomes(space string, lastDay time.Time, weather string)
 }
 
 func TestImportedOutcomesAreObservedOnTheirOwnDaysC49(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	s := newStreet(t)
 	s.putSpace("avenue", "wet: 0.3")

@@ -51,7 +51,7 @@ func wantInProject(t *testing.T, dir string, args []string, wanted ...string) {
 }
 
 func TestAFinishedProjectWithAFurtherArmIsReadWithoutAServer(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir := likeProject(t, map[string]string{
 		"hone.yaml": likeSettings + "arms: {flat: {policy: flat.yaml}}",
@@ -105,7 +105,7 @@ func TestEveryReaderShowsTheSameVerdictAfterAFailoverC41(t *testing.T) {
 }
 
 func TestAKilledRunIsListedAsInterruptedAndAFailedOneAsFailed(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	failed := smallProject(t, map[string]string{"hone.yaml": "train: exit 1"})
 	killed := smallProject(t, map[string]string{"hone.yaml": "train: kill -s KILL $PPID"})
@@ -118,7 +118,7 @@ func TestAKilledRunIsListedAsInterruptedAndAFailedOneAsFailed(t *testing.T) {
 }
 
 func TestAChangeInAProjectSaysHowToStartItsServer(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	reserveDefaultAddress(t)
 	pause := exec.Command(honeBinary(t), "campaign", "pause", "c")

@@ -116,7 +116,7 @@ func TestRealResultsAreTheHeadline(t *testing.T) {
 
 // A verdict stays on the set that has steered neither model, although the curves show the real examples.
 func TestHeadlineBesideAVerdict(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 	c.arms("x", "eval_set: field", "")

@@ -94,7 +94,7 @@ func TestARunningCampaignShedsItsOldRoundsC50(t *testing.T) {
 }
 
 func TestPhotographsSteerACampaignWhoseFirstRoundsHaveExpiredC50(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	y := newYard(t, yardFactors)
 	y.importDay("yard", 150, darkDay, 0)

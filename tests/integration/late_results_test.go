@@ -100,7 +100,7 @@ func TestLabelsThatAreAlwaysLateSteer(t *testing.T) {
 }
 
 func TestASecondVersionOfARoundIsLateWithoutALastRound(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := newLateTeam(t, "samples_per_round: 20")
 	c.sealTrainedOn(1, 1, 0)
@@ -131,7 +131,7 @@ func TestARegularlyLateSetSteersBesideAValidationSet(t *testing.T) {
 
 // C8: neither as a further set, nor as a further version.
 func TestLateResultsMakeNoOldModelTheNewest(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := newLateTeam(t, tenRounds)
 	for night := 1; night <= 4; night++ { // all are first posted during round 1

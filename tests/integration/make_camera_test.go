@@ -60,7 +60,7 @@ func writeSquarePhotographs(t *testing.T, dir string) {
 }
 
 func TestMakeWithACameraInAProject(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	dir := smallProject(t, map[string]string{
 		"space.yaml":    "name: s\nfactors:\n  - {name: kind, levels: [a, b]}\n",
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 200, seed: 7, quota_by: kind, gates: [labels]}",

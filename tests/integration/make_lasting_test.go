@@ -9,7 +9,7 @@ import (
 )
 
 func TestMakeFromWorksWhileAnotherCommandServesTheProject(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir := toolProject(t, map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 4, quota_by: kind}",

@@ -141,7 +141,7 @@ hone.serve(make)
 
 // No photograph has a defect. The tone follows them, but the samples keep their defects.
 func TestMakeLikeKeepsDefects(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	dir := greyProject(t)
 	writeProjectFile(t, dir, "generator.py", defectGenerator)
 	writeProjectFile(t, dir, "campaign.yaml", "{name: c, space: s, generator: g, samples: 600, rounds: 2, seed: 7}")
@@ -214,7 +214,7 @@ func TestMakeLikeAvoidsFailures(t *testing.T) {
 }
 
 func TestMakeContinuesACampaignOnlyIfTheGeneratorMakesTheSameBytes(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{
 		"hone.yaml": "generator: cat ../{kind} > {dir}/text.txt",

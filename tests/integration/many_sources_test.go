@@ -40,7 +40,7 @@ func TestOneOfManyCamerasGetsItsAlertAndItsHistory(t *testing.T) {
 
 // An evaluation keeps only its largest cells, so a slice of two factors needs its rows.
 func TestTheHistoryOfASliceCountsRareCellsToo(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")

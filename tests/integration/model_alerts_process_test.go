@@ -138,7 +138,7 @@ func TestAWorseModelIsAnnouncedOnceAcrossAFailoverC49(t *testing.T) {
 }
 
 func TestLateResultsOfOneVersionAreNightsOfItsHistory(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")

@@ -104,7 +104,7 @@ func TestTheGatePairsTheExamplesOfEverySet(t *testing.T) {
 }
 
 func TestTheGatePassesNoModelBesideASetThatItCannotCompare(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := gateCase{trial: newTrial(t)}
 	const monday, tuesday = `,"captured_at":"2025-03-03"`, `,"captured_at":"2025-03-04"`
@@ -164,7 +164,7 @@ func TestTheGatePassesNoModelBesideASetThatItCannotCompare(t *testing.T) {
 }
 
 func TestTheGateReadsTheDatedResultsOfUnsealedVersions(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := gateCase{newTrial(t), "shadow"}
 	post := func(version, day int, source string, examples, failures int) {
@@ -262,7 +262,7 @@ func TestTheGateReadsClassesDetectionsMetricsAndTotals(t *testing.T) {
 
 // A later version of a space may have other bins, so the query finds the bin of each factor anew.
 func TestTheGateFitsIntoAQuerysMemoryInALargeSpace(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := gateCase{newTrial(t), "large"}
 	factors := "{name: light, levels: [low, high]}"

@@ -161,7 +161,7 @@ func tinyDemoCommand(t *testing.T, args ...string) *exec.Cmd {
 
 // Ctrl-C stops the demo at any moment, with all that it has started.
 func TestDemoInterrupted(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 
 	t.Parallel()
 	for _, when := range []string{"", "Hone runs on", "Round 1", "KILLS", "leads after", "stays up"} {
@@ -213,7 +213,7 @@ func TestDemoInterrupted(t *testing.T) {
 
 // The commands that the demo suggests work as they are printed, even if they are pasted together.
 func TestDemoSuggestions(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 
 	var script []string

@@ -25,7 +25,7 @@ const warmStart = `if is_training and sys.argv[4]:
 
 // The trainer stands in for the person on call, so that the commands certainly meet the night.
 func TestARollbackWorksWhileANightTrainsC51(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "keep: 2, on_promotion: 'cp {model} uploaded'")
 	p.play(1, "first", api.NightPromoted, "first")

@@ -106,7 +106,7 @@ func TestADetectorIsGatedAndMeasuredByItsBoxes(t *testing.T) {
 }
 
 func TestTheCheckSaysWhatANightCannotDoForMasks(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newDetectorProject(t, "polygons")
 	writeProjectFile(t, p.dir, "plan", "first")

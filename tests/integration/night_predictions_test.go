@@ -24,7 +24,7 @@ with open(results / "resnet18-224.csv", "w") as table:
 }
 
 func TestTheCheckRefusesATableWithoutClasses(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "photographs: camera")
 	writeProjectFile(t, p.dir, "plan", "ab")
@@ -44,7 +44,7 @@ func TestTheCheckRefusesATableWithoutClasses(t *testing.T) {
 }
 
 func TestEachModelKeepsItsOwnClassNumbers(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "keep: 2")
 	p.editSettings(`format:`, "classes: [b, a], format:")

@@ -217,7 +217,7 @@ func (p *nightProject) requireOnlyModelsAreOpen() {
 }
 
 func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "keep: 2, approve: true")
 	address, _ := serveForReuse(t)
@@ -482,7 +482,7 @@ if is_training:
 }
 
 func TestANightDoesNotPromoteAModelThatWasTrainedOnTheFixedSet(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newNightProject(t, "approve: false")
 	const copying = `    if draft.rng.random() < 0.5:

@@ -36,7 +36,7 @@ printf 'example,correct\nx,true\ny,false\n' > "$2"/outcomes.csv`,
 }
 
 func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	const training = "train: sh fit.sh {data} {results}\nformat: files\n"
 	dir := soundsProject(t, training+"before: sh own.sh {dir} {count} {seed} {class=(*)/*.wav}\narms: {control: {}}")
@@ -77,7 +77,7 @@ func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
 }
 
 func TestMakeFromProducesTheMixtureOfTheArmsTraining(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	const settings = "train: sh fit.sh {data} {results}\nformat: files\nbefore: sh own.sh {dir} {count} {seed} {class=(*)/*.wav}"
 	dir := soundsProject(t, settings)
@@ -136,7 +136,7 @@ func requireBaselineSamples(t *testing.T, server, want string) {
 }
 
 func TestRunGivesTheFolderOfBeforeToAJobThatFollowsTheRounds(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir := soundsProject(t, "before: old")
 	for i, class := range []string{"a", "a", "b"} {

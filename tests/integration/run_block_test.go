@@ -55,7 +55,7 @@ func TestRunGivesALoopingGeneratorExactQuotasWithItsOwnLabels(t *testing.T) {
 }
 
 func TestRunNamesTheLineThatMakesLabelsReadable(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir := blockProject(t, "")
 

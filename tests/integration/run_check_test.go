@@ -53,7 +53,7 @@ func TestACheckShowsSamplesAndResultsAndLeavesNothing(t *testing.T) {
 }
 
 func TestACheckDoesNotAdviseExtendingItsCampaign(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 
 	code, _, stderr := runProject(t, smallProject(t, nil), "--check")
@@ -76,7 +76,7 @@ func TestAnInterruptedCheckLeavesNothing(t *testing.T) {
 }
 
 func TestACheckKeepsTheFilesThatATrainerMovesIntoItsResults(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir := labelledProject(t, "format: imagefolder", "", map[string]string{"train.sh": `mv runs "$2"`, "runs/best.pt": "mine"})
 

@@ -35,7 +35,7 @@ func interruptRun(t *testing.T, dir string, args ...string) string {
 }
 
 func TestAfterCtrlCTheFinishedSeedsHaveAReport(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	job := strings.Replace(smallJob, "if steered and", `if steered and os.environ["HONE_SEED"] == "8" and`, 1)
 	dir := smallProject(t, map[string]string{"train.py": job, "hold": "yes", "hone.yaml": "ignore: [hold]"})
@@ -70,7 +70,7 @@ func TestAfterCtrlCInTheFirstSeedThereIsNoReport(t *testing.T) {
 }
 
 func TestARunEndsWithAFewLinesAndTheReportHasTheRest(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, nil)
 

@@ -332,7 +332,7 @@ func TestRunWaitsForAnExternalJobOfAnEarlierRun(t *testing.T) {
 }
 
 func TestRunKeepsATrainingWhoseResultsItCannotPost(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir := likeProject(t, map[string]string{"hone.yaml": likeSettings + "outcomes: {test: misspelt.csv}"})
 	if code, _, stderr := runProject(t, dir); code == cmdutil.ExitOK {

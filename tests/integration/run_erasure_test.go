@@ -79,7 +79,7 @@ func TestErasedRowsAndTheOriginalOfAReducedCopyAreRecognised(t *testing.T) {
 }
 
 func TestDeletingAnExperimentKeepsOnlyWhatAnotherUses(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	dir, s := projectWithOldSounds(t)
 	s.expectRun(dir, cmdutil.ExitOK, "")

@@ -58,7 +58,7 @@ func TestLabelledObjectsSteerTheSizeButNotTheClasses(t *testing.T) {
 }
 
 func TestWholeImagesSteerIfTheGeneratorWritesNoBoxes(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 
 	dir := projectWithObjects(t, "like: own", "notes.txt")

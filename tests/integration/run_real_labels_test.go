@@ -113,7 +113,7 @@ func TestRunRefusesALabelledTestImage(t *testing.T) {
 }
 
 func TestRunKeepsTheAnswersToItsRequestAfterAnInterruption(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	files := map[string]string{}
 	for n := range 24 {
@@ -201,7 +201,7 @@ func TestRunRefusesValidationImagesWithoutLabels(t *testing.T) {
 }
 
 func TestRunAsksWhatMasksMeanAndScoresThePredictions(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	cells := image.NewGray(image.Rect(0, 0, 64, 64))
 	for _, left := range []int{4, 40} {

@@ -60,7 +60,7 @@ func logProject(t *testing.T, keys string, files map[string]string) string {
 }
 
 func TestRunTakesTheLastEvaluationOfATrainersLog(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	const logOfMMEngine = `{"lr": 0.1, "loss": NaN, "time": 0.2, "step": 10}
 {"accuracy/top1": 0.9, "time": 0.1, "step": 1}
@@ -78,7 +78,7 @@ func TestRunTakesTheLastEvaluationOfATrainersLog(t *testing.T) {
 }
 
 func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	var photograph strings.Builder
 	png.Encode(&photograph, image.NewGray(image.Rect(0, 0, 8, 8)))

@@ -230,7 +230,7 @@ func TestTwinTestByUnseenTrainingSamples(t *testing.T) {
 
 // Scores that rise with a numeric factor yield advice, with a line that hone space put accepts.
 func TestAdviceOnANarrowRange(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	space := strings.Replace(string(shapes.SpaceDocument), "\nfactors:\n", "\nfactors:\n  - name: depth\n    edges: [-0.1, 0.1, 0.35]\n    target: [0.6, 0.4]\n", 1)
 	s := newSignalsOn(t, space, "", "samples: 1200, rounds: 2")
 	s.published(1)
@@ -279,7 +279,7 @@ func TestAdviceOnANarrowRange(t *testing.T) {
 
 // Deployment has metal only in low light, with the shares that the target has for each alone.
 func TestRetargetFollowsDependence(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	s := newSignals(t, ", strategy: target", "samples: 1600, rounds: 2, follow_target: true")
 	s.published(1)
 

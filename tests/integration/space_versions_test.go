@@ -112,7 +112,7 @@ func TestNewSharesMayReplaceThoseOfARetarget(t *testing.T) {
 }
 
 func TestNewestWeekOfSeveralSources(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	c := newSpaceTeam(t)
 	for _, first := range []int{1, 8} {
 		c.observe("cellar", first, first+6, lowLight(35))
@@ -137,7 +137,7 @@ func TestNewestWeekOfSeveralSources(t *testing.T) {
 }
 
 func TestNewestWeekOfPairsAndSlices(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	c := newSpaceTeam(t)
 	c.put([]byte(teamSpace+"risks: [{slice: {light: low, size: small}, weight: 2}]\n"), nil, nil)
 	for week, n := range []int{0, 0, 400} {

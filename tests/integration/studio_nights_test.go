@@ -264,7 +264,7 @@ func TestALastingOutageOfLabelStudioRaisesAnAlert(t *testing.T) {
 }
 
 func TestADetectorsNightsUseLabelStudio(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	studio, _ := newStandInProject(t)
 	playDetectorNights(t, studio)

@@ -232,7 +232,7 @@ func TestTestImagesAreSentOnlyWhereNoOtherTeamCanReadThemC53(t *testing.T) {
 }
 
 func TestADetectorsPageShowsThePhotographsThatItHasLost(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	p := newDetectorProject(t, "yolo")
 	client := p.onSharedServer()

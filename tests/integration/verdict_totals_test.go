@@ -84,7 +84,7 @@ func countedRows(failures, totals [2]int) func(side, seed, i int) string {
 }
 
 func TestVerdictOnCountsIsUnpairedAndDoesNotNarrowWithSeeds(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 	want := 1.96 * math.Sqrt((.5*.5+.45*.55)/200) // as pairs, the rows would give a third of this

@@ -11,7 +11,7 @@ import (
 )
 
 func TestThePageLeadsFromAWeakClassToItsSamples(t *testing.T) {
-	long.Medium(t)
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 	const factors = `name: lab, factors: [{name: light, levels: [low, high]}, {name: part, levels: [hex_nut, bolt]}],
