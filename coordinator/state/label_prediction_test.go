@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // withBoxes makes a request ask for boxes, with a prediction of a number of boxes for each example.
@@ -76,6 +77,7 @@ func TestTheOldestPredictionsMakeWayForNewOnesC40(t *testing.T) {
 }
 
 func TestAYearOfADetectorsNightsKeepsItsPredictionsC40(t *testing.T) {
+	long.Large(t)
 	s := withDetector(t, 0)
 
 	for night := range 365 {

@@ -2,6 +2,7 @@ package importing
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"image"
 	"image/color"
@@ -16,6 +17,7 @@ import (
 	"testing"
 
 	"hone/dataset/files/importing/folder"
+	"hone/dataset/media/imagefile"
 	"hone/loop"
 )
 
@@ -231,7 +233,11 @@ func TestSmallJPEGIsStoredUnchangedButForItsMetadata(t *testing.T) {
 		}
 		stored = example.Members[0].Bytes
 	}
-	if !bytes.Equal(stored, plain) {
-		t.Errorf("%d bytes are stored, want the %d of the plain file", len(stored), len(plain))
+	rest, origin, _ := imagefile.CutOrigin(stored)
+	if !bytes.Equal(rest, plain) {
+		t.Errorf("%d bytes are stored beside the origin, want the %d of the plain file", len(rest), len(plain))
+	}
+	if origin != sha256.Sum256(tagged) {
+		t.Errorf("the origin is %s, and not the digest of the user's file", origin)
 	}
 }
