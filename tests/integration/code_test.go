@@ -182,7 +182,7 @@ func TestARunUsesOnlyTheWorkersWhoseFilesMatchC44(t *testing.T) {
 	s.run("ann", project, "Not using worker equal", "made of glass[", "It runs as ann-2")
 }
 
-const publicSpace = "{name: ann, owner: ann, factors: [{name: kind, levels: [a, b]}]}"
+const publicSpace = "{name: ann, owner: ann, visibility: public, factors: [{name: kind, levels: [a, b]}]}"
 
 // demand returns the number of samples that an autoscaler sees for the code of ann.
 func (s *teamServer) demand() uint64 {

@@ -290,7 +290,12 @@ func TestComparisonPairsExamples(t *testing.T) {
 func (c *trial) page(path string, want ...string) {
 	c.t.Helper()
 	body := c.loadPage(path)
-	for strings.Contains(path, "wait=1") && strings.Contains(body, `class="empty pending"`) { // the wait has a limit
+
+	// The wait has a limit, and so has a request on a busy machine. A browser would load either page again.
+	isPending := func() bool {
+		return strings.Contains(body, `class="empty pending"`) || strings.Contains(body, "<title>Service Unavailable")
+	}
+	for strings.Contains(path, "wait=1") && isPending() {
 		body = c.loadPage(path)
 	}
 

@@ -20,10 +20,11 @@ import (
 )
 
 // soundsProject returns a project whose samples are sounds of the classes a and b. Its script prints what it trains on.
+// The files hold text, which the script counts, so the gate must not read them.
 func soundsProject(t *testing.T, settings string) string {
 	return smallProject(t, map[string]string{
 		"hone.yaml":     settings,
-		"campaign.yaml": "{name: c, space: s, generator: g, samples: 40, rounds: 2, seed: 7, quota_by: kind}",
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 40, rounds: 2, seed: 7, quota_by: kind, gates: [{media: {ignore: [sound.wav, file.wav]}}]}",
 		"space.yaml":    "{name: s, factors: [{name: kind, levels: [a, b]}, {name: pitch, range: [0, 1]}]}",
 		"generator.py":  strings.NewReplacer("text.txt", "sound.wav", "str(draft.seed)", `b"new %d" % draft.seed`).Replace(smallGenerator),
 		"own.sh": `mkdir "$1"/a "$1"/b

@@ -98,8 +98,8 @@ func TestACheckWarnsLikeARunAndLeavesItsResultValid(t *testing.T) {
 train: date +%N > model.pt; echo {data} right 51/100
 outcomes: {held-out: 'right {correct}/{total}'}
 format: files
-setup: date +%N >> voice.wav`,
-		"say.sh": `for n in $(seq $2); do (cat voice.wav; echo $4 $n) > "$1/$n.wav"; echo "$n.wav word$n" >> "$1/list.txt"; done`,
+setup: date +%N >> voice.pcm`,
+		"say.sh": `for n in $(seq $2); do (cat voice.pcm; echo $4 $n) > "$1/$n.pcm"; echo "$n.pcm word$n" >> "$1/list.txt"; done`,
 	})
 	first, stderr := verdictOf(t, dir)
 	requireOutput(t, stderr, "Sample 3: ")
