@@ -108,8 +108,21 @@ func (d *Design) withSingleSamples(document []byte, arm string) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	return project.WithKeys(document, true, /* replace */
-		yaml.MapItem{Key: "samples", Value: rounds}, yaml.MapItem{Key: "rounds", Value: rounds})
+	added := append(d.mediaGateKeys(), yaml.MapItem{Key: "samples", Value: rounds}, yaml.MapItem{Key: "rounds", Value: rounds})
+	return project.WithKeys(document, true /* replace */, added...)
+}
+
+// mediaGateKeys returns the key gates for a campaign that drops the project's gates. Every campaign has the gate media,
+// so it needs the project's parameters for that gate, such as the files to ignore.
+func (d *Design) mediaGateKeys() []yaml.MapItem {
+	var campaign struct{ Gates []any }
+	_ = yaml.Unmarshal(d.CampaignFile.Text, &campaign) // parse has validated the document
+	for _, gate := range campaign.Gates {
+		if parameters, _ := gate.(map[string]any); parameters["media"] != nil {
+			return []yaml.MapItem{{Key: "gates", Value: []any{gate}}}
+		}
+	}
+	return nil
 }
 
 func withoutKeys(document []byte, keys ...any) ([]byte, error) {
