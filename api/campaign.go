@@ -85,7 +85,7 @@ type Campaign struct {
 	Cost     *Cost     `json:"cost,omitempty" doc:"The generator time and its cost, priced usage included. Omitted until workers have reported some"`
 	Halt     string    `json:"halt,omitempty" doc:"Why the campaign cannot proceed although no user paused it. Commands and pages call a running campaign with this field stalled"`
 	Usage    []Usage   `json:"usage,omitempty" doc:"What its generators and gates report to have used, including for rejected samples and failed units"`
-	Waiting  string    `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What the campaign is waiting for, if anything, in words for a person"`
+	Waiting  string    `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What it waits for, in words for a person"`
 	Wait     Wait      `json:"wait,omitzero" required:"false" doc:"The same for a program"`
 	Staging  *Staging  `json:"staging,omitempty" doc:"Use of staging space. Omitted if the campaign uses none, or if the node is not the leader"`
 	Reasons  []string  `json:"reasons,omitempty" doc:"Why samples were abandoned or the campaign stopped"`

@@ -15,9 +15,9 @@ const FormReduced = "reduced"
 // Fingerprint identifies an erased example, whatever its name and its labels are.
 type Fingerprint struct {
 	Deletion int         `json:"deletion" doc:"The number of the deletion"`
-	Digest   loop.Digest `json:"sha256" doc:"The digest of the example's image, or else of its largest file. For a reduced or converted copy, that of its original"`
+	Digest   loop.Digest `json:"sha256" doc:"The digest of the example's original image, or else of its largest file"`
 	Pixels   int         `json:"pixels,omitempty" doc:"The image's width times its height"`
-	Form     string      `json:"form,omitempty" doc:"Set if the image may be a copy that does not record its original: reduced, or the extension to which it was converted"`
+	Form     string      `json:"form,omitempty" doc:"For a possible copy without an origin: reduced, or the extension it was converted to"`
 }
 
 // FingerprintList is the response to GET /v1/deletions/fingerprints.

@@ -38,11 +38,11 @@ const (
 
 // Wait tells a program what a campaign waits for. [Campaign].Waiting says the same to a person, in words that may change.
 type Wait struct {
-	Code WaitCode `json:"code" example:"worker" doc:"A person: user, approval, sign_off. A job or data: scenarios, sealed_model, next_epoch, photographs. A machine or room: worker, suitable_worker, gate_machine, disk, staging, rate_limit. A retry: step_retry, unit_retry. The server: units, gate_loading, duplicates, publication, decision. Later releases may add codes"`
+	Code WaitCode `json:"code" example:"worker" doc:"The kind of cause; docs/reference/campaigns.md lists the codes"`
 
 	Generator  string   `json:"generator,omitempty" doc:"With worker: the generator that no connected worker has"`
 	Error      string   `json:"error,omitempty" doc:"With step_retry and unit_retry: what has failed"`
 	ModelLines []string `json:"model_lines,omitempty" doc:"With sealed_model: the lines that each lack a sealed version"`
-	Unsealed   []string `json:"unsealed,omitempty" doc:"With sealed_model: their versions, as LINE@VERSION, that some ranks have finished. The last rank seals such a version"`
+	Unsealed   []string `json:"unsealed,omitempty" doc:"With sealed_model: the versions (LINE@VERSION) that some ranks have finished"`
 	SignOff    bool     `json:"sign_off,omitempty" doc:"Whether slices await a sign-off, also beside another cause"`
 }
