@@ -13,6 +13,7 @@ import (
 	"hone/dataset/media/camera"
 	"hone/dataset/media/camerafit"
 	"hone/dataset/media/description"
+	"hone/dataset/media/mediafile"
 	"hone/dataset/media/quality/neighbours"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -59,18 +60,21 @@ func RenderCount(campaign *loop.Campaign) uint64 {
 	return min(max((campaign.Samples-campaign.SearchSamples)/10, minRenders), maxRenders)
 }
 
-// Renders returns the request for the images on which a campaign's camera is fitted. They pass no gates. id makes the
-// request's name unique.
+// Renders returns the request for the images on which a campaign's camera is fitted. Their only gate is media, with the
+// campaign's parameters. id makes the request's name unique.
 func (p *Camera) Renders(campaign *loop.Campaign, id, priority string) (*request.Request, error) {
 	wanted := []space.Request{{Slice: campaign.Hold, Count: RenderCount(campaign)}}
+	isMedia := func(gate string) bool { return gate == mediafile.Gate }
 	return request.New(p.Base, wanted, request.Options{
-		Name:      RendersName(p.Base.Name, id),
-		Generator: campaign.PinnedGenerator(),
-		Settings:  campaign.Settings,
-		Seed:      new(campaign.Seed + 1),
-		UnitSize:  campaign.UnitSize,
-		Block:     request.BlockText(renderBlock(campaign)),
-		Priority:  priority,
+		Name:       RendersName(p.Base.Name, id),
+		Generator:  campaign.PinnedGenerator(),
+		Settings:   campaign.Settings,
+		Seed:       new(campaign.Seed + 1),
+		UnitSize:   campaign.UnitSize,
+		Block:      request.BlockText(renderBlock(campaign)),
+		Priority:   priority,
+		Gates:      lists.Filter(lists.SortedKeys(campaign.GateSetups), isMedia),
+		GateSetups: campaign.GateSetups,
 	})
 }
 

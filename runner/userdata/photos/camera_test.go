@@ -1,0 +1,30 @@
+package photos
+
+import (
+	"slices"
+	"testing"
+
+	"hone/api/spec"
+	"hone/loop"
+)
+
+func TestRendersKeepOnlyTheGateMediaWithItsParameters(t *testing.T) {
+	space, err := spec.ParseSpace([]byte("{name: s, factors: [{name: part, levels: [bolt, nut]}]}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const document = "{name: c, space: s, generator: g, samples: 100, gates: [{media: {ignore: [scene.bin]}}, duplicates]}"
+	campaign, err := spec.ParseCampaign([]byte(document), func(string) (*loop.Space, error) { return &space, nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	renders, err := (&Camera{Base: &space}).Renders(&campaign, "1", "")
+
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := renders.Campaign; !slices.Equal(got.Gates, []string{"media"}) || !got.GateSetups.Equal(campaign.GateSetups) {
+		t.Errorf("the renders have the gates %v with %v, want media with %v", got.Gates, got.GateSetups, campaign.GateSetups)
+	}
+}
