@@ -14,7 +14,8 @@
 //	any other table                  examples.go      an example for each row
 //
 // Before that, selection.go may select rows, and join the logs of several tasks, and inspect.go may convert scores.
-// ranks.go turns a classifier's scores into predictions. Package predictions reads those and all boxes, as it does for a night.
+// ranks.go turns a classifier's table into the columns file and prediction. Package predictions reads such tables and all
+// boxes, as it does for a night.
 // Predictions get their labels in labels.go and truth_table.go, and omissions.go adds a failure for each example
 // of the ground truth that the file omits.
 //

@@ -10,7 +10,7 @@ import (
 	"hone/internal/lists"
 )
 
-// This file reads a classifier's table that has several scores for each image, in place of one prediction.
+// This file converts every table of a classifier that a night can read to the columns file and prediction.
 
 func (r *reading) ranksFile() string { return r.Output + ".predictions.csv" }
 
@@ -24,10 +24,10 @@ func (r *reading) convertRanks(ctx context.Context) error {
 
 	var ambiguity error
 	classifier := predictions.Classifier{
-		Folders:    lists.SortedKeys(r.folders.Supports()),
-		Stated:     r.Classes,
-		NeedsRanks: true,
-		UsesFlags:  r.reader.UsesFlags,
+		Folders:         lists.SortedKeys(r.folders.Supports()),
+		Stated:          r.Classes,
+		MayHaveOutcomes: true,
+		UsesFlags:       r.reader.UsesFlags,
 	}
 	if r.Training != nil && len(r.Training.Classes) > 0 {
 		classifier.Others = classifier.Folders
@@ -57,7 +57,7 @@ func (r *reading) convertRanks(ctx context.Context) error {
 		return r.wrap(err)
 	}
 
-	r.ranksNote = "Each image's prediction is its class with the highest score." + humanize.Optional(" %s", table.Note)
+	r.ranksNote = "Each image's prediction is the class that it states, or else the one with the highest score." + humanize.Optional(" %s", table.Note)
 	r.expectNames()
 	r.path = r.ranksFile()
 	r.results.Name = "the best classes in " + r.results.Name

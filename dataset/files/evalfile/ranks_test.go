@@ -64,3 +64,32 @@ func TestNamesThatAreNumbersStayNames(t *testing.T) {
 		},
 	})
 }
+
+func TestARunReadsThePredictionsThatANightReads(t *testing.T) {
+	truth := map[string]string{"bolt/a.png": "1", "hex_nut/b.png": "2", "screw/c.png": "3"}
+	const want = "bolt 1/1 hex_nut 1/1 screw 0/1"
+
+	runTrials(t, map[string]trial{
+		"another heading": {truth: truth, want: want, content: "image,y_pred\na.png,bolt\nb.png,hex_nut\nc.png,bolt\n"},
+		"with a confidence": {
+			truth: truth, want: want, change: asPush,
+			content: "path,predicted_class,conf\na.png,bolt,.6\nb.png,hex_nut,.9\nc.png,bolt,.7\n",
+		},
+		"printed tensors": {
+			truth: truth, want: want, says: "0 is bolt",
+			content: "file,pred\na.png,tensor(0)\nb.png,tensor(1)\nc.png,tensor(0)\n",
+		},
+		"the stated class outranks the scores": {
+			truth: truth, want: want,
+			content: "file,pred,probs\na.png,bolt,[.1 .2 .7]\nb.png,hex_nut,[.1 .2 .7]\nc.png,bolt,[.1 .2 .7]\n",
+		},
+		"a table with labels has outcomes": {
+			truth: truth, says: "rename: {pred: prediction}",
+			content: "file,label,pred\na.png,bolt,bolt\nb.png,hex_nut,hex_nut\nc.png,screw,bolt\n",
+		},
+		"a repeated image is refused": {
+			truth: truth, says: "pred: prediction",
+			content: "file,pred\na.png,bolt\na.png,screw\nb.png,hex_nut\nc.png,bolt\n",
+		},
+	})
+}

@@ -25,15 +25,15 @@ type Classifier struct {
 	Known Findings
 	// Further names the columns that [Table.WriteCSV] passes on, such as a task's metrics.
 	Further []string
-	// NeedsRanks is for a table that may as well have outcomes. It must then have several scores for each image, and
-	// nothing else, or the error is [ErrNoRanks].
-	NeedsRanks bool
+	// MayHaveOutcomes is for a table that may as well have outcomes. Each image must then have several scores, or one
+	// prediction under another heading than Hone's, and nothing else. Otherwise the error is [ErrOutcomes].
+	MayHaveOutcomes bool
 	// UsesFlags words the remedies for a command instead of a project.
 	UsesFlags bool
 }
 
-// ErrNoRanks is the error for [Classifier].NeedsRanks.
-var ErrNoRanks = errors.New("it does not rank the classes of each image")
+// ErrOutcomes is the error for [Classifier].MayHaveOutcomes.
+var ErrOutcomes = errors.New("its rows may be outcomes")
 
 // Findings are what a table has shown about the command that wrote it.
 type Findings struct {
@@ -116,8 +116,8 @@ func (c *Classifier) Read(ctx context.Context, path string) (*Table, error) {
 	if err := rows.scan(ctx, path); err != nil {
 		return nil, err
 	}
-	if c.NeedsRanks && slices.ContainsFunc(lists.SortedValues(t.rankings), lacksRanks) {
-		return nil, ErrNoRanks
+	if c.MayHaveOutcomes && slices.ContainsFunc(lists.SortedValues(t.rankings), mayBeOutcome) {
+		return nil, ErrOutcomes
 	}
 
 	table := &Table{ByImage: map[string]Prediction{}, LacksScores: true}
@@ -139,7 +139,11 @@ func (c *Classifier) Read(ctx context.Context, path string) (*Table, error) {
 	return table, nil
 }
 
-func lacksRanks(r *ranking) bool { return len(r.best) < 2 || r.stated != nil }
+// mayBeOutcome reports whether an image's rows are neither one prediction nor a ranking of classes.
+func mayBeOutcome(r *ranking) bool {
+	isRanked := len(r.best) == 2 && r.stated == nil
+	return !isRanked && (!r.isLonePrediction || r.rows > 1)
+}
 
 func (t *tally) add(row row) error {
 	r := t.rankings[row.image]
@@ -147,9 +151,13 @@ func (t *tally) add(row row) error {
 		r = &ranking{further: t.furtherCells(row)}
 		t.rankings[row.image] = r
 	}
+	r.rows++
 	t.addRow(r, row.layout, row.cells)
-	if t.NeedsRanks && (t.hasOtherColumns || len(r.best) == 0 || r.stated != nil) {
-		return ErrNoRanks
+
+	// A later row can add a second score, so only a row without any score decides at once.
+	hasOnlyScores := len(r.best) > 0 && r.stated == nil
+	if t.MayHaveOutcomes && (t.hasOtherColumns || (!hasOnlyScores && mayBeOutcome(r))) {
+		return ErrOutcomes
 	}
 	return nil
 }

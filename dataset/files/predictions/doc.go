@@ -1,5 +1,5 @@
 // Package predictions reads what a model has made of some images: a class and a margin for each image, or its boxes.
-// Nights, runs and `hone outcomes push` all read their detections and their tables of scores with it.
+// Nights, runs and `hone outcomes push` all read their detections and their classifiers' tables with it.
 //
 //	file or folder ─▶ rows ─▶ each image's two best scores ─▶ classes
 //

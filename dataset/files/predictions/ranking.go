@@ -37,8 +37,12 @@ type ranking struct {
 	stated, named *spelling
 	// isByPosition is set if only its position or its column's number says which class a score has.
 	isByPosition bool
-	margin       *float64
-	further      map[string]string
+	// isLonePrediction is set if the only column of classes has a heading such as pred. That leaves no room for a label,
+	// and Hone's own heading needs no conversion.
+	isLonePrediction bool
+	rows             int
+	margin           *float64
+	further          map[string]string
 }
 
 // offer keeps a score if it is one of the two best. In a tie, the earlier class leads.
@@ -143,6 +147,10 @@ func (t *tally) addRow(r *ranking, l *layout, cells []value) {
 
 	if l.margin >= 0 && r.margin == nil && cells[l.margin].expanded().isNumber() {
 		r.margin = new(cells[l.margin].expanded().number())
+	}
+
+	if len(classes) > 0 {
+		r.isLonePrediction = len(classes) == 1 && classes[0].isPrediction() && classes[0].word != predictionWords[0]
 	}
 
 	// The column name may be about something else, so any other column of classes outranks an unknown name.
@@ -294,7 +302,7 @@ func (t *tally) addScore(r *ranking, scores, classes []filled) bool {
 
 // addAnswer adds the class that a row names apart from any score.
 func (t *tally) addAnswer(r *ranking, classes []filled, hasScores bool) {
-	mayBeLabel := t.NeedsRanks && len(classes) > 0 && !classes[0].isPrediction()
+	mayBeLabel := t.MayHaveOutcomes && len(classes) > 0 && !classes[0].isPrediction()
 	if len(classes) == 0 || mayBeLabel {
 		return
 	}
