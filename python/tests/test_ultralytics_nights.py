@@ -75,7 +75,8 @@ class Deployment:
         self.photographs |= yolo_shapes.write_images(self.folder / f"camera/{day}", 40, seed, sides=range(14, 27))
         (self.folder / "hone.yaml").write_text(json.dumps(SETTINGS | {"train": f"{TRAIN} {training}"}))
 
-        result: dict[str, Any] = json.loads(self.run("hone", "night", "--date", str(day), "--output", "json"))
+        printed = self.run("hone", "night", "--date", str(day), "--listen", "127.0.0.1:0", "--output", "json")
+        result: dict[str, Any] = json.loads(printed)
         assert not result["warnings"]
         return result
 
