@@ -281,7 +281,7 @@ func (t *term) partition(deliveries []*delivery) (open, settled []*delivery) {
 	t.node.View(func(s *state.State) {
 		deletions, _ := s.Deletions()
 		for _, d := range deliveries {
-			if _, known := s.Round(d.Unit.Campaign, d.Unit.Round); known && s.ClassifyUnit(d.Unit).Fresh > 0 {
+			if s.ClassifyUnit(d.Unit).Fresh > 0 {
 				open = append(open, d)
 				d.deletionsSeen = len(deletions)
 			} else {
@@ -328,9 +328,7 @@ func (t *term) respondSettled(deliveries []*delivery) {
 func (t *term) unitStatus(u loop.Unit) (known bool, status loop.Standing) {
 	t.node.View(func(s *state.State) {
 		_, known = s.Round(u.Campaign, u.Round)
-		if known {
-			status = s.ClassifyUnit(u)
-		}
+		status = s.ClassifyUnit(u)
 	})
 	return known, status
 }

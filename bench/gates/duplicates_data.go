@@ -88,8 +88,7 @@ func shapesSet(seed uint64, count int) (realSet, error) {
 			if err != nil {
 				return loop.Member{}, err
 			}
-			b, err := picture.PNG()
-			return loop.Member{Ext: shapes.ImageMember, Bytes: b}, err
+			return loop.Member{Ext: shapes.ImageMember, Bytes: picture.PNG()}, nil
 		},
 	}, nil
 }

@@ -94,7 +94,7 @@ func (p *Publisher) Import(
 		}
 	}
 
-	err = staleAsConflict(err)
+	err = replica.StaleAsConflict(err)
 
 	// Sweep the staged data once the result is final: the import has succeeded, or the request is invalid or conflicts.
 	// Keep it after other failures, such as a full disk or a missing unit: the client retries with it, and uploads only

@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"hone/coordinator/operations"
+	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
 )
@@ -74,7 +75,7 @@ func (p *Publisher) PublishMixture(
 	if err == nil {
 		_, err = p.node.Propose(ctx, state.Command{Publish: &command})
 	}
-	if err = staleAsConflict(err); err != nil {
+	if err = replica.StaleAsConflict(err); err != nil {
 		return v, false, fmt.Errorf("publish %s@%d: %w", command.Name, command.Version, err)
 	}
 

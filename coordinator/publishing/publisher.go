@@ -3,8 +3,6 @@ package publishing
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"iter"
 	"log/slog"
@@ -119,13 +117,5 @@ func (p *Publisher) checkRequest(name string) (err error) {
 				name, campaign)
 		}
 	})
-	return err
-}
-
-// staleAsConflict marks the error of a command that lost a race with another change as a conflict.
-func staleAsConflict(err error) error {
-	if errors.Is(err, replica.ErrStale) {
-		return fmt.Errorf("%w: %w", loop.ErrConflict, err)
-	}
 	return err
 }

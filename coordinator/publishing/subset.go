@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"hone/coordinator/operations"
+	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
@@ -38,7 +39,7 @@ func (p *Publisher) PublishSubset(
 		if err != nil && tries < 3 && ctx.Err() == nil && r.changed() {
 			continue
 		}
-		return v, created, revoked, staleAsConflict(err)
+		return v, created, revoked, replica.StaleAsConflict(err)
 	}
 }
 

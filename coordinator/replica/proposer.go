@@ -132,6 +132,14 @@ func (n *Node) eventOrError(ctx context.Context, c *state.Command, event state.E
 // ErrStale reports that a command was computed from state that has since changed.
 var ErrStale = errors.New("stale")
 
+// StaleAsConflict turns the error of a stale proposal into a conflict, so that a client tries again.
+func StaleAsConflict(err error) error {
+	if errors.Is(err, ErrStale) {
+		return fmt.Errorf("%w: %w", loop.ErrConflict, err)
+	}
+	return err
+}
+
 // RejectionError converts a state.Refused to an error that wraps the sentinel for its reason.
 func RejectionError(r state.Refused) error {
 	switch r.Reason {

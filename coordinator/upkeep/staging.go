@@ -121,11 +121,7 @@ func (t *Term) sweepSettled(
 ) (swept, kept int64, err error) {
 	for _, s := range staged {
 		var status loop.Standing
-		t.node.View(func(current *state.State) {
-			if _, isKnown := current.Round(s.Unit.Campaign, s.Unit.Round); isKnown {
-				status = current.ClassifyUnit(s.Unit)
-			}
-		})
+		t.node.View(func(current *state.State) { status = current.ClassifyUnit(s.Unit) })
 
 		// Fresh counts the open indices. A unit of an unknown round has none and is swept, as it is never accepted.
 		if status.Fresh == s.Unit.Count || (status.Fresh > 0 && !partly) {

@@ -64,19 +64,13 @@ func (r *Renderer) Members(codes []loop.Code, seed uint64) ([]loop.Member, error
 		return nil, err
 	}
 
-	file, err := picture.PNG()
-	if err != nil {
-		return nil, err
-	}
 	label, err := writeLabel(class)
 	if err != nil {
 		return nil, err
 	}
-	return []loop.Member{{Ext: ImageMember, Bytes: file}, {Ext: LabelMember, Bytes: label}}, nil
+	return []loop.Member{{Ext: ImageMember, Bytes: picture.PNG()}, {Ext: LabelMember, Bytes: label}}, nil
 }
 
 // PNG encodes the image as a grayscale PNG. The generator is deterministic, so the bytes must not depend on the version
 // of Go, as those of image/png do.
-func (p *Picture) PNG() ([]byte, error) {
-	return pngwrite.Grey(p[:], image.Pt(Side, Side)), nil
-}
+func (p *Picture) PNG() []byte { return pngwrite.Grey(p[:], image.Pt(Side, Side)) }

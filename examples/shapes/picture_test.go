@@ -18,10 +18,7 @@ import (
 func TestPictureRoundTrip(t *testing.T) {
 	pictures, _ := school(t, 7, 50)
 	for i := range pictures {
-		b, err := pictures[i].PNG()
-		if err != nil {
-			t.Fatal(err)
-		}
+		b := pictures[i].PNG()
 		got, err := ReadPNG(b)
 		if err != nil || *got != pictures[i] {
 			t.Fatalf("picture %d came back different (%v)", i, err)
@@ -61,10 +58,7 @@ func TestReadPNGRefuses(t *testing.T) {
 func FuzzReadPNG(f *testing.F) {
 	pictures, _ := school(f, 8, 3)
 	for i := range pictures {
-		b, err := pictures[i].PNG()
-		if err != nil {
-			f.Fatal(err)
-		}
+		b := pictures[i].PNG()
 		f.Add(b)
 	}
 
@@ -74,10 +68,7 @@ func FuzzReadPNG(f *testing.F) {
 			return
 		}
 
-		again, err := p.PNG()
-		if err != nil {
-			t.Fatal(err)
-		}
+		again := p.PNG()
 		if q, err := ReadPNG(again); err != nil || *q != *p {
 			t.Fatalf("a picture that was read does not come back (%v)", err)
 		}
@@ -165,15 +156,12 @@ func TestGenerator(t *testing.T) {
 
 func BenchmarkReadPNG(b *testing.B) {
 	pictures, _ := school(b, 9, 1)
-	encoded, err := pictures[0].PNG()
-	if err != nil {
-		b.Fatal(err)
-	}
+	encoded := pictures[0].PNG()
 
 	b.Run("write", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			_, _ = pictures[0].PNG()
+			pictures[0].PNG()
 		}
 	})
 

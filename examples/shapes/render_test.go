@@ -139,8 +139,7 @@ func TestGolden(t *testing.T) {
 			if again, _ := mustRender(t, r, codes, seed); again != p {
 				t.Fatal("the same seed gives another picture")
 			}
-			file, _ := p.PNG() // it never fails
-			h.Write(file)
+			h.Write(p.PNG())
 		}
 	}
 

@@ -51,6 +51,15 @@ func IsWithin(path, dir string) bool {
 	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }
 
+// RealPath returns the absolute path of an existing file, without symbolic links.
+func RealPath(name string) (string, error) {
+	absolute, err := filepath.Abs(name)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(absolute)
+}
+
 // Entries returns a folder's entries, sorted by name.
 func Entries(dir string) []fs.DirEntry {
 	entries, _ := os.ReadDir(dir)

@@ -24,6 +24,14 @@ func Plural[T int | int64 | uint64 | float64](n T, noun string) string {
 	return noun + "s"
 }
 
+// IsOrAre returns the verb for a count.
+func IsOrAre(n int) string {
+	if n == 1 {
+		return "is"
+	}
+	return "are"
+}
+
 // Optional formats value, or returns "" if it is empty or zero. It is for the parts of a text that may be absent.
 func Optional[T comparable](format string, value T) string {
 	if value == *new(T) {

@@ -37,6 +37,14 @@ func Filter[T any](s []T, keep func(T) bool) (out []T) {
 	return out
 }
 
+// Prefer returns the elements that match, or all of them if none does.
+func Prefer[T any](s []T, match func(T) bool) []T {
+	if matching := Filter(s, match); matching != nil {
+		return matching
+	}
+	return s
+}
+
 // Find returns a pointer to the first element that matches, or nil.
 func Find[T any](s []T, match func(*T) bool) *T {
 	for i := range s {
@@ -119,4 +127,22 @@ func AppendUnique[T comparable](s []T, x T) []T {
 		return s
 	}
 	return append(s, x)
+}
+
+// HasEntries reports whether a map has every entry of another. A slice thus lies within one that has fewer conditions.
+func HasEntries[K, V comparable](m, entries map[K]V) bool {
+	for key, value := range entries {
+		if m[key] != value {
+			return false
+		}
+	}
+	return true
+}
+
+// OneIf returns 1 for true and 0 for false, for counting and for sorting.
+func OneIf(is bool) int {
+	if is {
+		return 1
+	}
+	return 0
 }

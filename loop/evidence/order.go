@@ -121,7 +121,7 @@ func saturatingAdd(a, b int64) int64 {
 }
 
 // Gather copies the given lines of a column.
-func Gather[T any](column []T, lines []int) []T {
+func Gather[T any, L int | uint32](column []T, lines []L) []T {
 	out := make([]T, len(lines))
 	for at, i := range lines {
 		out[at] = column[i]

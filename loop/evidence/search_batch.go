@@ -63,7 +63,7 @@ func (batch *lineBatch) column(factor int) []space.Code {
 	if batch.order == nil {
 		return codes
 	}
-	return atPositions(codes, batch.order)
+	return Gather(codes, batch.order)
 }
 
 // inputIndex maps a position in the batch to an index into batch.input.
@@ -105,7 +105,7 @@ func (sc *SliceCounts) newBatch(input *WeightedLines) *lineBatch {
 
 	batch.group = input.group
 	if input.group != nil && batch.order != nil {
-		batch.group = atPositions(input.group, batch.order)
+		batch.group = Gather(input.group, batch.order)
 	}
 
 	// One lane suffices unless some stratum is not packed.
@@ -207,12 +207,12 @@ func (sc *SliceCounts) gather(batch *lineBatch, positions []uint32) *lineBatch {
 	}
 
 	for lane, values := range batch.lanes {
-		compact.lanes[lane] = atPositions(values, positions)
+		compact.lanes[lane] = Gather(values, positions)
 	}
 
 	sc.executor.run(len(batch.places), func(f int) {
 		if batch.places[f] != nil {
-			compact.places[f] = atPositions(batch.places[f], positions)
+			compact.places[f] = Gather(batch.places[f], positions)
 		}
 	})
 
@@ -220,15 +220,6 @@ func (sc *SliceCounts) gather(batch *lineBatch, positions []uint32) *lineBatch {
 		compact.extendRanges(batch.stratumAt(position), i)
 	}
 	return compact
-}
-
-// atPositions copies the given positions of a column.
-func atPositions[T any](column []T, positions []uint32) []T {
-	out := make([]T, len(positions))
-	for i, position := range positions {
-		out[i] = column[position]
-	}
-	return out
 }
 
 // scanChunkLines is the number of lines that one executor task scans.

@@ -73,7 +73,7 @@ func unreproduced(s *state.State, c *state.Campaign) []state.Alert {
 			}
 
 			slice := version.Space.Names(twin.Slice)
-			g := lists.Find(gaps, func(g *gap) bool { return isWithin(g.slice, slice) || isWithin(slice, g.slice) })
+			g := lists.Find(gaps, func(g *gap) bool { return lists.HasEntries(g.slice, slice) || lists.HasEntries(slice, g.slice) })
 			if g == nil {
 				gaps = append(gaps, gap{slice: slice, twin: twin, rounds: map[int]bool{}, latest: number})
 				g = &gaps[len(gaps)-1]

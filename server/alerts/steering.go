@@ -73,16 +73,6 @@ func steeringOf(s *state.State, line *history.Line) (out steering) {
 
 func describe(slice map[string]string) string { return strings.Join(api.Where(slice), " ∧ ") }
 
-// isWithin reports whether a slice has all the levels of another.
-func isWithin(slice, wider map[string]string) bool {
-	for factor, level := range wider {
-		if slice[factor] != level {
-			return false
-		}
-	}
-	return true
-}
-
 // response says what the campaign does about an alert. It begins with a space, or is empty.
 func (s *steering) response(a *monitoring.ModelAlert) string {
 	switch {
@@ -105,11 +95,11 @@ func (s *steering) response(a *monitoring.ModelAlert) string {
 	}
 	for _, wanted := range concerned {
 		text := ""
-		if b := lists.Find(s.boosts, func(b *boost) bool { return isWithin(b.slice, wanted) }); b != nil {
+		if b := lists.Find(s.boosts, func(b *boost) bool { return lists.HasEntries(b.slice, wanted) }); b != nil {
 			text = fmt.Sprintf(" Round %d of campaign %s has %s of %s.",
 				s.round, s.campaign, humanize.Count(b.samples, "extra sample"), describe(b.slice))
 		}
-		if slice, ok := lists.First(s.unreproduced, func(u map[string]string) bool { return isWithin(u, wanted) }); ok {
+		if slice, ok := lists.First(s.unreproduced, func(u map[string]string) bool { return lists.HasEntries(u, wanted) }); ok {
 			text += fmt.Sprintf(
 				" Campaign %s adds no samples of %s, because the generator does not reproduce that failure.",
 				s.campaign, describe(slice))

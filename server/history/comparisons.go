@@ -124,7 +124,7 @@ func (c *comparisonCounter) count(s *comparisonSums, pairs [][2]*result) {
 		s.Before += before
 		s.SquaredBefore += before * before
 		s.After += after
-		s.contradictions += float64(byteOf(older.contradicts(newer)))
+		s.contradictions += float64(lists.OneIf(older.contradicts(newer)))
 
 		group := c.groupSums.at(newer.group)
 		*group = groupSum{group.x + before, group.y + after, group.isAnonymous || newer.isAnonymous}
@@ -136,7 +136,7 @@ func (c *comparisonCounter) count(s *comparisonSums, pairs [][2]*result) {
 func (c *comparisonCounter) finish() []monitoring.Comparison {
 	slices.SortStableFunc(c.all, func(a, b *comparisonSums) int {
 		return cmp.Or(cmp.Compare(c.streams[a.stream].evalSet, c.streams[b.stream].evalSet),
-			cmp.Compare(byteOf(a.isUncertain), byteOf(b.isUncertain)))
+			cmp.Compare(lists.OneIf(a.isUncertain), lists.OneIf(b.isUncertain)))
 	})
 	return lists.Map(c.all, func(sums *comparisonSums) monitoring.Comparison {
 		for _, g := range sums.named.sums {

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"hone/internal/lists"
 	"hone/loop/monitoring"
 )
 
@@ -232,7 +233,7 @@ func (c *evaluationCounter) count(sums **rowSums, rows []matchedRow, measure, ki
 		count := monitoring.Count{Rows: 1, Loss: loss, Squares: loss * loss}
 		s.Count = s.Plus(count)
 		s.firstPost = min(s.firstPost, r.postedAt)
-		s.contradictions += float64(byteOf(matched.contradicts))
+		s.contradictions += float64(lists.OneIf(matched.contradicts))
 		s.isUncertain = s.isUncertain || matched.isUncertain
 		s.hasFalseDetections = s.hasFalseDetections || r.isFalseDetection
 
@@ -274,7 +275,7 @@ func (c *evaluationCounter) finish() iter.Seq[monitoring.Evaluation] {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b found) int {
-		order := cmp.Or(cmp.Compare(byteOf(a.isLate), byteOf(b.isLate)), cmp.Compare(a.firstPost, b.firstPost))
+		order := cmp.Or(cmp.Compare(lists.OneIf(a.isLate), lists.OneIf(b.isLate)), cmp.Compare(a.firstPost, b.firstPost))
 		if order != 0 {
 			return order
 		}

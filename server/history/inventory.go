@@ -107,17 +107,10 @@ func (h *History) readInventory(b arrow.RecordBatch, versions map[string]Version
 		default:
 			kind := entryKind{task: tasks.at(i), source: sources.at(i), evalSet: sets.at(i), isDated: isDated.Value(i)}
 			kind.isLate = uint64(firstSequences[i]) > v.Sequence
-			kind.hasMeasures = string(lists.Map(hasMeasures, func(has booleans) byte { return byteOf(has.Value(i)) }))
+			kind.hasMeasures = string(lists.Map(hasMeasures, func(has booleans) byte { return byte(lists.OneIf(has.Value(i))) }))
 			copied := unique.Make(kind) // its texts outlive the batch
 			own.entries = append(own.entries, entry{copied, hashes[i], d.rows, d.checksum, d.start})
 		}
 	}
 	return nil
-}
-
-func byteOf(is bool) byte {
-	if is {
-		return 1
-	}
-	return 0
 }

@@ -65,7 +65,7 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 
 	if decision != nil {
 		overlaps := func(p mixturePart) bool {
-			return len(p.Slice) > 0 && (within(p.Slice, slice) || within(slice, p.Slice))
+			return len(p.Slice) > 0 && (lists.HasEntries(p.Slice, slice) || lists.HasEntries(slice, p.Slice))
 		}
 		v.Boosts = lists.Head(lists.Filter(f.parts(decision), overlaps), maxParts)
 	}
@@ -208,16 +208,6 @@ func (f *campaignFrame) realFailures(ctx context.Context) (out realFailures, _ e
 		out.Sets = lists.AppendUnique(out.Sets, set)
 	}
 	return out, nil
-}
-
-// within reports whether inner has all conditions of outer.
-func within(inner, outer map[string]string) bool {
-	for factor, level := range outer {
-		if inner[factor] != level {
-			return false
-		}
-	}
-	return true
 }
 
 // OverallRate returns a gate's pass rate in the whole campaign, or nil while it is unknown.

@@ -90,10 +90,7 @@ func (d *deployment) photograph(dir string, night, count int, inClasses bool) er
 	}
 
 	for i, picture := range pictures {
-		content, err := picture.PNG()
-		if err != nil {
-			return err
-		}
+		content := picture.PNG()
 		class := shapes.Classes[classes[i]]
 		d.classes[string(content)] = class
 

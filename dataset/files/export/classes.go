@@ -57,11 +57,11 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 
 		images++
 		index.outside.Add(record.Outside)
-		index.rotated += boolToInt(record.Rotated)
-		index.unlabelled += boolToInt(record.Unlabelled)
+		index.rotated += lists.OneIf(record.Rotated)
+		index.unlabelled += lists.OneIf(record.Unlabelled)
 		index.boxedPoints += record.BoxedPoints
 		isSample := !realFile.MatchString(record.File) || e.hasLabelsAlone
-		index.gifs += boolToInt(strings.HasSuffix(record.File, ".gif"))
+		index.gifs += lists.OneIf(strings.HasSuffix(record.File, ".gif"))
 
 		for i := range record.Objects {
 			object := &record.Objects[i]
@@ -73,11 +73,11 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 			if index.allPolygons && !object.Crowd {
 				index.allPolygons = len(object.Points) == 0 && e.hasPolygon(&record, object)
 			}
-			index.segmented += boolToInt(object.Runs != nil || object.Segmentation != nil) // Runs is a run-length mask
-			index.crowds += boolToInt(object.Crowd)
-			index.empty += boolToInt(!object.HasArea())
-			ofSamples += boolToInt(isSample)
-			usable += boolToInt(isSample && object.HasArea() && !(clip && object.Crowd))
+			index.segmented += lists.OneIf(object.Runs != nil || object.Segmentation != nil) // Runs is a run-length mask
+			index.crowds += lists.OneIf(object.Crowd)
+			index.empty += lists.OneIf(!object.HasArea())
+			ofSamples += lists.OneIf(isSample)
+			usable += lists.OneIf(isSample && object.HasArea() && !(clip && object.Crowd))
 		}
 	}
 
@@ -175,13 +175,6 @@ func (e *Export) noteLabelChanges(index *classIndex) {
 	}
 }
 
-func boolToInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
-
 // mergeClass merges an object's keypoint names, skeleton (the pairs of keypoints that are joined) and mirror pairs
 // (those that a horizontal flip swaps) into its class.
 func mergeClass(class *loop.ObjectClass, object *annotation.Object) {
@@ -230,7 +223,7 @@ func (e *Export) orderClasses(found map[string]*loop.ObjectClass) (classes []loo
 		if errA == nil && errB == nil {
 			return cmp.Or(cmp.Compare(x, y), cmp.Compare(a, b))
 		}
-		integerFirst := boolToInt(errA != nil) - boolToInt(errB != nil) // 0 if neither is an integer
+		integerFirst := lists.OneIf(errA != nil) - lists.OneIf(errB != nil) // 0 if neither is an integer
 		return cmp.Or(integerFirst, cmp.Compare(a, b))
 	})
 

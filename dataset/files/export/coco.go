@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/dataset/media/annotation"
+	"hone/internal/lists"
 )
 
 // annotationsFile is the COCO annotations file.
@@ -181,7 +182,7 @@ func (c *classIndex) toCOCO(id, image int64, record *imageRecord, o *annotation.
 		Category: c.ids[c.number[o.Class]],
 		Box:      o.Box,
 		Area:     cmp.Or(o.Area, o.Box.Width*o.Box.Height),
-		Crowd:    boolToInt(o.Crowd),
+		Crowd:    lists.OneIf(o.Crowd),
 	}
 	if o.Segmentation != nil {
 		a.Mask = o.Segmentation // a nil value in the interface would not be omitted from the JSON

@@ -11,6 +11,7 @@ import (
 
 	"hone/dataset/media/annotation"
 	"hone/dataset/media/callfiles"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -130,7 +131,7 @@ func finishFiles(_ context.Context, e *Export) error {
 		}
 		if record.Text != nil {
 			text := strings.TrimRight(strings.TrimPrefix(*record.Text, "\uFEFF"), "\r\n")
-			broken += boolToInt(strings.ContainsAny(text, "\r\n"))
+			broken += lists.OneIf(strings.ContainsAny(text, "\r\n"))
 			texts = fmt.Appendf(texts, "%s\t%s\n", record.File, oneLine.Replace(text))
 		}
 	}

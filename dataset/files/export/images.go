@@ -74,7 +74,7 @@ func (r *imageRecord) clip() {
 func (r *imageRecord) boxPoints() {
 	r.Objects = slices.Clone(r.Objects)
 	for i := range r.Objects {
-		r.BoxedPoints += boolToInt(r.Objects[i].BoxPoints(r.Width, r.Height))
+		r.BoxedPoints += lists.OneIf(r.Objects[i].BoxPoints(r.Width, r.Height))
 	}
 }
 

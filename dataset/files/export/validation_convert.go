@@ -70,7 +70,7 @@ func (v *validationSet) convert(set *realdata.Set, format string, generated []lo
 	v.hasBoxes = !v.hasPolygons
 
 	if v.file == "" && len(classes) > 0 {
-		firstID := boolToInt(format == "coco")
+		firstID := lists.OneIf(format == "coco")
 		v.file = set.Dir
 		v.classes = lists.SortedValues(classes)
 		v.ids = lists.Tabulate(len(v.classes), func(i int) string { return strconv.Itoa(firstID + i) })

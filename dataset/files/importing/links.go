@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"hone/internal/filetree"
 )
 
 // rootFiles opens the files within a root. Unlike [os.Root], it follows a link to an absolute path within the root.
@@ -32,11 +34,11 @@ func inRoot[T any](root *os.Root, name string, method func(string) (T, error)) (
 		return result, rejection
 	}
 
-	dir, err := realPath(root.Name())
+	dir, err := filetree.RealPath(root.Name())
 	if err != nil {
 		return result, err
 	}
-	target, err := realPath(filepath.Join(dir, name))
+	target, err := filetree.RealPath(filepath.Join(dir, name))
 	if err != nil {
 		return result, err
 	}
@@ -44,15 +46,6 @@ func inRoot[T any](root *os.Root, name string, method func(string) (T, error)) (
 		return method(relative)
 	}
 	return result, rejection
-}
-
-// realPath returns an absolute path without links.
-func realPath(name string) (string, error) {
-	absolute, err := filepath.Abs(name)
-	if err != nil {
-		return "", err
-	}
-	return filepath.EvalSymlinks(absolute)
 }
 
 // escapesRoot recognises the error for a path that leaves an [os.Root], which package os does not export.

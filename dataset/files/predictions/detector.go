@@ -354,8 +354,8 @@ func (t *boxTally) chooseNumbering(spellings []string, reading string) summary.N
 	hasAll := func(n summary.Numbering) bool {
 		return !slices.ContainsFunc(numbers, func(number int) bool { return number >= 0 && n.Classes[number] == "" })
 	}
-	possible = narrowed(possible, func(n summary.Numbering) bool { return slices.Contains(t.Known.Orders, n.Source) })
-	possible = narrowed(possible, hasAll)
+	possible = lists.Prefer(possible, func(n summary.Numbering) bool { return slices.Contains(t.Known.Orders, n.Source) })
+	possible = lists.Prefer(possible, hasAll)
 
 	var votes summary.Votes
 	hasVotes := false

@@ -110,14 +110,6 @@ func (t *tally) candidates(mayBeNames bool) []candidate {
 	return append(usual, slices.DeleteFunc(all, isUsual)...)
 }
 
-// narrowed returns the candidates that fit, or all of them if none does.
-func narrowed[T any](all []T, fits func(T) bool) []T {
-	if fitting := lists.Filter(all, fits); fitting != nil {
-		return fitting
-	}
-	return all
-}
-
 // chooseNumbering returns the numbering of the table, which is zero if it needs none, and the orders that remain possible.
 func (t *tally) chooseNumbering(answers map[string]spelling) (_ summary.Numbering, orders []string, _ error) {
 	var numbers []int
@@ -140,16 +132,16 @@ func (t *tally) chooseNumbering(answers map[string]spelling) (_ summary.Numberin
 	}
 
 	// A network may have more outputs than classes, so a number without a class is no error.
-	possible = narrowed(possible, func(c candidate) bool {
+	possible = lists.Prefer(possible, func(c candidate) bool {
 		return !slices.ContainsFunc(numbers, func(number int) bool { return c.Classes[number] == "" })
 	})
 	if t.needsPositions() {
-		possible = narrowed(possible, func(c candidate) bool { return c.order == byNames || len(c.Classes) == len(t.positions) })
+		possible = lists.Prefer(possible, func(c candidate) bool { return c.order == byNames || len(c.Classes) == len(t.positions) })
 	}
 
 	// The labels cannot bring back a refuted order, or a model that confuses two classes would seem to be right.
 	if t.Known.Orders != nil {
-		possible = narrowed(possible, func(c candidate) bool { return c.order == "" || slices.Contains(t.Known.Orders, c.order) })
+		possible = lists.Prefer(possible, func(c candidate) bool { return c.order == "" || slices.Contains(t.Known.Orders, c.order) })
 	}
 	return t.chooseByLabels(possible, answers)
 }

@@ -27,7 +27,7 @@ func (s *Set) findClassDirs() {
 		return
 	}
 
-	hasExamples := lists.Set(lists.Map(prefer(s.all, imagefile.HasExtension), path.Dir))
+	hasExamples := lists.Set(lists.Map(lists.Prefer(s.all, imagefile.HasExtension), path.Dir))
 	children := map[string][]string{}
 	isListed := map[string]bool{".": true}
 	for dir := range hasExamples {

@@ -120,7 +120,7 @@ func dividesAlike(listed, inFolders map[string]string) bool {
 func (s *Set) ClassFolders() map[string]string {
 	classes := map[string]string{}
 	root := s.ClassRoot()
-	for _, file := range prefer(s.Paths, imagefile.HasExtension) {
+	for _, file := range lists.Prefer(s.Paths, imagefile.HasExtension) {
 		class, _, isInFolder := strings.Cut(strings.TrimPrefix(file, root+"/"), "/")
 		if isInFolder && isBelow(root, file) {
 			classes[file] = class
@@ -150,7 +150,7 @@ func (s *Set) ClassRoot() string {
 // subfolders returns the folders with examples in a folder, and whether that has examples of its own.
 func (s *Set) subfolders(dir string) (_ []string, hasFiles bool) {
 	names := map[string]bool{}
-	for _, file := range prefer(s.Paths, imagefile.HasExtension) {
+	for _, file := range lists.Prefer(s.Paths, imagefile.HasExtension) {
 		if path.Dir(file) == dir {
 			hasFiles = true
 		} else if isBelow(dir, file) {

@@ -21,9 +21,9 @@ func isSound(file string) bool { return hasType(file, "wav", "flac", "mp3", "ogg
 // KeepMainFiles reduces Images to those that may have [Set.Companions]. In a folder without images, these are its sounds.
 func (s *Set) KeepMainFiles() {
 	if s.declaredMasks == nil {
-		s.Images = prefer(s.Images, s.isInImageFolder)
+		s.Images = lists.Prefer(s.Images, s.isInImageFolder)
 	}
-	s.Images = prefer(s.Images, func(image string) bool { return !s.IsMask(image) })
+	s.Images = lists.Prefer(s.Images, func(image string) bool { return !s.IsMask(image) })
 	if s.Images == nil {
 		s.Images = lists.Filter(s.Paths, isSound)
 	}

@@ -77,7 +77,7 @@ func (s *Set) possibleBackgrounds(found *folder.Annotations) map[string]bool {
 	if slices.ContainsFunc(found.Images, isLabelledOutside) {
 		return lists.Set(s.Images)
 	}
-	return lists.Set(prefer(s.Images, s.isInImageFolder))
+	return lists.Set(lists.Prefer(s.Images, s.isInImageFolder))
 }
 
 // excludeOtherTasks leaves out the files that COCO has beside instances_NAME.json, for the same images.
@@ -192,7 +192,7 @@ func (s *Set) chooseFormat(first, second *folder.Annotations) (*folder.Annotatio
 }
 
 func describeReading(found *folder.Annotations) string {
-	return fmt.Sprintf("%s (%s)", found.Format, prefer(lists.SortedKeys(found.Files), mayHaveLabels)[0])
+	return fmt.Sprintf("%s (%s)", found.Format, lists.Prefer(lists.SortedKeys(found.Files), mayHaveLabels)[0])
 }
 
 // DropMissing leaves out the examples whose images are missing, unless all are.

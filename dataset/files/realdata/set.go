@@ -126,7 +126,7 @@ func Open(name string, options Options) (*Set, error) {
 		return nil, err
 	}
 	s.Images = lists.Filter(s.Paths, imagefile.HasExtension)
-	s.Images = prefer(s.Images, func(image string) bool { return !s.isInMaskFolder(image) })
+	s.Images = lists.Prefer(s.Images, func(image string) bool { return !s.isInMaskFolder(image) })
 	return s, nil
 }
 
@@ -202,14 +202,6 @@ func (s *Set) search() *folder.Search {
 		OuterLists:    s.outerLists(),
 		NeedsNoImages: s.options.NeedsNoImages,
 	}
-}
-
-// prefer returns the matching files, or all if none matches.
-func prefer(files []string, matches func(string) bool) []string {
-	if matching := lists.Filter(files, matches); matching != nil {
-		return matching
-	}
-	return files
 }
 
 func hasType(file string, types ...string) bool {

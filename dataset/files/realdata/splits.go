@@ -72,7 +72,7 @@ type split struct {
 
 // chooseSplit removes the files of the other splits from Paths.
 func (s *Set) chooseSplit() error {
-	images := prefer(s.all, imagefile.HasExtension) // class folders may have other files
+	images := lists.Prefer(s.all, imagefile.HasExtension) // class folders may have other files
 	if s.named != "" && !hasType(s.named, "yaml", "yml") {
 		s.keepNamed(images)
 		return nil
@@ -292,7 +292,7 @@ func (s *Set) warnOfSplitWords(examples []string) {
 
 // SplitRoot returns the folder of a split, if that has all of the set's examples, and otherwise ".".
 func (s *Set) SplitRoot() string {
-	files := lists.Filter(prefer(s.Paths, imagefile.HasExtension), func(file string) bool { return path.Dir(file) != "." })
+	files := lists.Filter(lists.Prefer(s.Paths, imagefile.HasExtension), func(file string) bool { return path.Dir(file) != "." })
 	folders := s.splitFolders(s.all)
 	roots := lists.Set(lists.Map(files, func(file string) string { return folders[path.Dir(file)].path }))
 	if len(roots) != 1 || roots[""] {

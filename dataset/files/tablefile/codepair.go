@@ -91,7 +91,7 @@ func (t *LoadedTable) Pair(ctx context.Context, baseline Baseline) (note string,
 	}
 	if t.Rows < before {
 		note = strings.TrimSpace(note + fmt.Sprintf(" %s without an error of the baseline %s left out.",
-			plural(before-t.Rows, "row"), isOrAre(before-t.Rows)))
+			plural(before-t.Rows, "row"), humanize.IsOrAre(before-t.Rows)))
 	}
 	return note, nil
 }

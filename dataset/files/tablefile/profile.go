@@ -565,10 +565,3 @@ func positiveOrInf(x float64) float64 {
 }
 
 func plural(n int, noun string) string { return fmt.Sprint(n, " ", humanize.Plural(n, noun)) }
-
-func isOrAre(n int) string {
-	if n == 1 {
-		return "is"
-	}
-	return "are"
-}

@@ -120,7 +120,7 @@ func (g *Grid) readHeader() error {
 	headerIndex := g.headerAt(width)
 	if headerIndex > 0 {
 		g.notef("%s above the header (line %d) %s skipped.",
-			humanize.Count(headerIndex, "line"), g.lookahead[headerIndex].Number, isOrAre(headerIndex))
+			humanize.Count(headerIndex, "line"), g.lookahead[headerIndex].Number, humanize.IsOrAre(headerIndex))
 	}
 
 	header := g.lookahead[headerIndex]
@@ -402,7 +402,7 @@ func (g *Grid) Notes() []string {
 		if g.repeated == 1 {
 			verb = "repeats"
 		}
-		g.notef("%s %s the header, and %s skipped.", humanize.Count(g.repeated, "line"), verb, isOrAre(g.repeated))
+		g.notef("%s %s the header, and %s skipped.", humanize.Count(g.repeated, "line"), verb, humanize.IsOrAre(g.repeated))
 	}
 	return g.notes
 }
@@ -420,11 +420,4 @@ var MissingMarkers = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL
 // shown abbreviates cells for a message.
 func shown(cells []string) string {
 	return humanize.Truncate(strings.Trim(humanize.List(cells), ", "), 40, "…")
-}
-
-func isOrAre(n int) string {
-	if n == 1 {
-		return "is"
-	}
-	return "are"
 }

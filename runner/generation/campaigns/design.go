@@ -115,14 +115,19 @@ func (d *Design) withSingleSamples(document []byte, arm string) ([]byte, error) 
 // mediaGateKeys returns the key gates for a campaign that drops the project's gates. Every campaign has the gate media,
 // so it needs the project's parameters for that gate, such as the files to ignore.
 func (d *Design) mediaGateKeys() []yaml.MapItem {
-	var campaign struct{ Gates []any }
-	_ = yaml.Unmarshal(d.CampaignFile.Text, &campaign) // parse has validated the document
-	for _, gate := range campaign.Gates {
+	for _, gate := range d.declaredGates() {
 		if parameters, _ := gate.(map[string]any); parameters["media"] != nil {
 			return []yaml.MapItem{{Key: "gates", Value: []any{gate}}}
 		}
 	}
 	return nil
+}
+
+// declaredGates returns the entries of the key gates in the project's campaign.
+func (d *Design) declaredGates() []any {
+	var campaign struct{ Gates []any }
+	_ = yaml.Unmarshal(d.CampaignFile.Text, &campaign) // parse has validated the document
+	return campaign.Gates
 }
 
 func withoutKeys(document []byte, keys ...any) ([]byte, error) {
@@ -257,10 +262,8 @@ func (d *Design) likeKeys(arm string) []yaml.MapItem {
 
 // likenessKeys returns the keys that tilt a campaign by the gate likeness with the given parameters.
 func (d *Design) likenessKeys(parameters map[string]any) []yaml.MapItem {
-	var campaign struct{ Gates []any }
-	_ = yaml.Unmarshal(d.CampaignFile.Text, &campaign) // parse has validated the document
 	return []yaml.MapItem{
-		{Key: "gates", Value: append(campaign.Gates, map[string]any{loop.LikenessGate: parameters})},
+		{Key: "gates", Value: append(d.declaredGates(), map[string]any{loop.LikenessGate: parameters})},
 		{Key: "tilt_by", Value: loop.LikenessGate},
 	}
 }

@@ -48,7 +48,7 @@ type cameraWalk struct {
 
 // run returns the unseen files. It adds the others to the account.
 func (w *cameraWalk) run(ctx context.Context) (found []*photograph, _ error) {
-	root, err := realPath(w.root)
+	root, err := filetree.RealPath(w.root)
 	if err != nil {
 		return nil, err
 	}
@@ -69,14 +69,6 @@ func (w *cameraWalk) run(ctx context.Context) (found []*photograph, _ error) {
 		found = append(found, &photograph{name: name, file: filetree.StampOf(w.unseen[name])})
 	}
 	return found, errors.Join(err, ctx.Err())
-}
-
-func realPath(name string) (string, error) {
-	absolute, err := filepath.Abs(name)
-	if err != nil {
-		return "", err
-	}
-	return filepath.EvalSymlinks(absolute)
 }
 
 // list returns a folder's subfolders and unseen files.
@@ -144,7 +136,7 @@ func (w *cameraWalk) follow(name string, entry fs.DirEntry) (fs.FileInfo, error)
 		return info, nil
 	}
 
-	target, err := realPath(filepath.Join(w.root, name))
+	target, err := filetree.RealPath(filepath.Join(w.root, name))
 	isReached := func(root string) bool {
 		below := strings.Split(strings.TrimPrefix(target, root), "/")
 		return filetree.IsWithin(target, root) && !slices.ContainsFunc(below, folder.IsHidden)

@@ -14,6 +14,7 @@ import (
 	"hone/api/spec"
 	"hone/coordinator/budget"
 	"hone/coordinator/leader"
+	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -153,7 +154,7 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 			return err
 		})
 	if err != nil {
-		return api.Put{}, route.StaleAsConflict(err)
+		return api.Put{}, replica.StaleAsConflict(err)
 	}
 
 	created := event.(state.CampaignCreated)

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/leader"
+	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
@@ -196,7 +197,7 @@ func (c *routes) proposalAfterChange(
 	ctx context.Context, name string, serial int, err error,
 ) (out api.Proposal, _ error) {
 	if err != nil {
-		return out, route.StaleAsConflict(err)
+		return out, replica.StaleAsConflict(err)
 	}
 
 	_ = c.viewCampaign(ctx, name, func(s *state.State, campaign *state.Campaign, _ *loop.Space) {

@@ -106,7 +106,7 @@ func (c *routes) steerTo(
 // campaign. It notifies the leader first, so that every lease granted after the response reflects the change.
 func (c *routes) respondAfterChange(ctx context.Context, name string, err error) (api.Campaign, error) {
 	if err != nil {
-		return api.Campaign{}, route.StaleAsConflict(err)
+		return api.Campaign{}, replica.StaleAsConflict(err)
 	}
 	c.Coordinator.CampaignSteered(name)
 	return c.showCampaign(ctx, &route.Named{Name: name})

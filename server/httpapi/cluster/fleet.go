@@ -11,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -92,7 +93,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 
 	out := api.Fleet{Workers: []api.FleetWorker{}, Absent: c.listAbsent(ctx)}
 	for _, w := range out.Absent {
-		out.Totals.Lost += oneIf(w.Lost != "")
+		out.Totals.Lost += lists.OneIf(w.Lost != "")
 	}
 
 	now := time.Now()
@@ -110,8 +111,8 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 			idle := w.LeasedUnits == 0
 
 			totals.Workers++
-			totals.Unhealthy += oneIf(unhealthy)
-			totals.Idle += oneIf(idle)
+			totals.Unhealthy += lists.OneIf(unhealthy)
+			totals.Idle += lists.OneIf(idle)
 			totals.Rate += keys.rate
 			totals.Slots += w.Slots
 			totals.Busy += min(w.LeasedUnits, w.Slots)
@@ -150,13 +151,6 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 	})
 
 	return out, nil
-}
-
-func oneIf(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 func (c *routes) showWorker(ctx context.Context, in *route.Named) (api.FleetWorker, error) {

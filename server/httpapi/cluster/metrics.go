@@ -16,6 +16,7 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/server/httpapi/route"
 )
 
@@ -72,7 +73,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 // collectNode reports on the node itself and, if it leads, on its background jobs and the cluster's members.
 func (c collector) collectNode(out chan<- prometheus.Metric, leads bool) {
 	nodeInfoMetric.emit(out, 1, c.Node.Name(), c.Version)
-	leadingMetric.emit(out, float64(oneIf(leads)))
+	leadingMetric.emit(out, float64(lists.OneIf(leads)))
 	sequenceMetric.emit(out, float64(c.Node.Sequence()))
 	viewSequenceMetric.emit(out, float64(c.Queries.Sequence()))
 	if c.Responses != nil {
@@ -82,7 +83,7 @@ func (c collector) collectNode(out chan<- prometheus.Metric, leads bool) {
 	}
 	c.collectDisk(out, leads)
 	for part, problem := range c.Problems() {
-		nodeFailingMetric.emit(out, float64(oneIf(problem != "")), part)
+		nodeFailingMetric.emit(out, float64(lists.OneIf(problem != "")), part)
 	}
 	if c.Refusals != nil {
 		for reason, count := range c.Refusals() {
@@ -94,7 +95,7 @@ func (c collector) collectNode(out chan<- prometheus.Metric, leads bool) {
 	}
 
 	for job, failing := range c.Coordinator.Upkeep().FailingJobs() {
-		jobFailingMetric.emit(out, float64(oneIf(failing)), job)
+		jobFailingMetric.emit(out, float64(lists.OneIf(failing)), job)
 	}
 	if cluster, err := c.Node.Members(); err == nil {
 		nodesMetric.emit(out, float64(len(cluster.Members)))

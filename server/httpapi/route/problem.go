@@ -9,7 +9,6 @@ import (
 
 	"hone/api"
 	"hone/api/spec"
-	"hone/coordinator/replica"
 	"hone/internal/fulldisk"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -77,13 +76,4 @@ func MissingName[T any](kind, name string, known []T, nameOf func(T) string) err
 		remedy = suggestion + "; " + remedy
 	}
 	return invalid.Errorf(kind, "there is no %s %q", kind, name).WithRemedy("%s", remedy)
-}
-
-// StaleAsConflict marks the error of a command that lost a race with another change as a conflict. It returns any other
-// error unchanged.
-func StaleAsConflict(err error) error {
-	if errors.Is(err, replica.ErrStale) {
-		return fmt.Errorf("%w: %w", loop.ErrConflict, err)
-	}
-	return err
 }

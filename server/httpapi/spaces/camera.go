@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"hone/api/spec"
+	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/server/httpapi/route"
 )
 
 // A camera's space has the owner and the privacy of its base (C39). The state enforces both from the moment at which
@@ -60,7 +60,7 @@ func (c *routes) updateCameraSpaces(ctx context.Context, base string) error {
 		}
 		if err != nil {
 			return fmt.Errorf("space %s is stored, but not the document of %s; put it again: %w",
-				base, put.Space.Name, route.StaleAsConflict(err))
+				base, put.Space.Name, replica.StaleAsConflict(err))
 		}
 	}
 	return nil

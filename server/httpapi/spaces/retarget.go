@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/api/spec"
+	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -106,7 +107,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		Reason:   reason,
 	}})
 	if err != nil {
-		return api.Retargeted{}, route.StaleAsConflict(err)
+		return api.Retargeted{}, replica.StaleAsConflict(err)
 	}
 
 	put := event.(state.SpacePut)

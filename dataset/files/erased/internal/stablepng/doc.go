@@ -8,7 +8,7 @@
 // the work of the Go Authors, whose licence is in the file LICENSE.
 //
 //   - encode.go: [Encode], the row filters and the chunks
-//   - zlib.go: [Compress], the blocks of the stream (RFC 1950 and 1951)
+//   - zlib.go: the blocks of the stream (RFC 1950 and 1951)
 //   - matcher.go: the search for repeated bytes
 //   - huffman.go: the codes of a block
 package stablepng

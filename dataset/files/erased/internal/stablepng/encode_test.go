@@ -74,7 +74,8 @@ func TestStreamsNeverChangeI4(t *testing.T) {
 	hash := sha256.New()
 	for seed := range uint64(200) {
 		data := randomData(seed)
-		stream := Compress(data)
+		var stream []byte
+		compress(data, func(piece []byte) { stream = append(stream, piece...) })
 		hash.Write(stream)
 
 		reader, err := zlib.NewReader(bytes.NewReader(stream))

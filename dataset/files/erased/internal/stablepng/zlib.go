@@ -16,12 +16,6 @@ const (
 
 var matchers = sync.Pool{New: func() any { return new(matcher) }}
 
-// Compress returns data as a zlib stream.
-func Compress(data []byte) (stream []byte) {
-	compress(data, func(piece []byte) { stream = append(stream, piece...) })
-	return stream
-}
-
 // compress passes the zlib stream of data to emit. Only the content of a stored block is a piece of over chunkSize.
 func compress(data []byte, emit func(piece []byte)) {
 	w := streamWriter{emit: emit, pending: []byte{0x78, 0x01}} // a window of 32 KiB, and the fastest level
