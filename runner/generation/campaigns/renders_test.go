@@ -1,4 +1,4 @@
-package photos
+package campaigns
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 
 	"hone/api/spec"
 	"hone/loop"
+	"hone/runner/userdata/photos"
 )
 
 func TestRendersKeepOnlyTheGateMediaWithItsParameters(t *testing.T) {
@@ -19,7 +20,7 @@ func TestRendersKeepOnlyTheGateMediaWithItsParameters(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	renders, err := (&Camera{Base: &space}).Renders(&campaign, "1", "")
+	renders, err := (&photos.Camera{Base: &space}).Renders(&campaign, "1", "")
 
 	if err != nil {
 		t.Fatal(err)
