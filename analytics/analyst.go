@@ -170,7 +170,15 @@ func (v *View) runOnce(
 	defer files.release()
 
 	// Record the outcome for View.Failure, unless the caller gave up.
-	err := files.acquire(ctx, v, scope, atLeast, extras{comments: s.wantsComments(), repeats: s.wantsRepeats()})
+	wanted := extras{comments: s.wantsComments(), repeats: s.wantsRepeats()}
+	reached := v.highestSequence()
+	if reached >= atLeast { // otherwise the follower has not seen all changes that count
+		wanted.lastChange = v.follower.recent.lastReadBy(&s)
+	}
+	err := files.acquire(ctx, v, scope, atLeast, wanted)
+	if wanted.lastChange > 0 && files.sequence >= wanted.lastChange {
+		files.sequence = max(files.sequence, reached)
+	}
 	if ctx.Err() == nil {
 		v.mu.Lock()
 		v.copyErr = err

@@ -139,6 +139,10 @@ func (b *batch) applyChange(ctx context.Context, c *loop.Change) error {
 		return b.applyRound(ctx, c)
 	case c.Assets != nil:
 		return b.applyAssets(ctx, c)
+	case c.Trial != nil:
+		return b.applyTrial(ctx, c.Trial)
+	case c.Withdrawn != nil:
+		return b.applyWithdrawn(ctx, c)
 	case c.Deleted != nil:
 		return b.applyDeletion(ctx, c.Deleted)
 	default:
@@ -521,7 +525,7 @@ func (b *batch) applyDeletion(ctx context.Context, d *loop.Deleted) (err error) 
 	// The fields of a deletion are independent. It may remove a campaign's rounds, a range of one table's parts, and
 	// the evaluations that have no outcomes left.
 	if d.Campaign != "" {
-		for _, table := range append([]string{"learned_from"}, roundTables...) {
+		for _, table := range append([]string{"learned_from", trialsTable.name, withdrawnSamplesTable.name}, roundTables...) {
 			exec("DELETE FROM "+table+" WHERE campaign = ?", d.Campaign)
 		}
 	}

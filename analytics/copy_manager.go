@@ -60,6 +60,8 @@ type frozenCopy struct {
 type extras struct {
 	// comments are the SQL comments on tables and columns. repeats is the table _repeats.
 	comments, repeats bool
+	// lastChange, unless it is 0, is the last change that the query may read. A copy need have no later one.
+	lastChange uint64
 }
 
 func (e extras) include(wanted extras) bool {
@@ -141,6 +143,10 @@ func (a *copyManager) acquire(ctx context.Context, scope *Scope, atLeast uint64,
 // QueryLimits.Lag. Otherwise it returns nil.
 func (a *copyManager) refCurrent(scope *Scope, atLeast uint64, wanted extras) (*copyRef, error) {
 	latest := a.v.highestSequence()
+	if wanted.lastChange > 0 {
+		latest = min(latest, wanted.lastChange)
+		atLeast = min(atLeast, wanted.lastChange)
+	}
 
 	// No lag is allowed behind a deletion (C35). The follower records a deletion before it applies it, so lastDeletion
 	// may be ahead of the view; a copy need not be.

@@ -120,6 +120,10 @@ func (e *evidenceEntry) outcomesQuery(r *evidenceReader, columns string) string 
 	}
 	condition += " AND " + judgedBy + " IS NOT NULL"
 
+	if r.hasWithdrawn { // otherwise the query need not read the digests
+		condition += " AND " + r.layout.isNotWithdrawnSQL()
+	}
+
 	// Rows with the metrics of a class or of a whole set are no examples. They have no value in the column correct.
 	isClassRow := "starts_with(example, " + literal(aggregate.ClassPrefix) + ")"
 	if e.ofClassRows {

@@ -88,6 +88,7 @@ type evidenceReader struct {
 	preaggregateRatio float64 // see View.preaggregateRatio
 	executor          evidence.Executor
 	codes             packedCodes
+	hasWithdrawn      bool // the space has withdrawn samples
 	graded            bool // some entry measures how severe a failure is, so all rows have a severity
 	rows              evidence.EvidenceRows
 	evidence          loop.Evidence
@@ -124,6 +125,9 @@ func (r *evidenceReader) readEntries(ctx context.Context, q *loop.EvidenceQuery)
 	}
 
 	r.first = entries[0]
+	if err := r.conn.QueryRowContext(ctx, queries.Text("has_withdrawn", q.Space)).Scan(&r.hasWithdrawn); err != nil {
+		return err
+	}
 
 	// Find the metrics' ranges before any rows are read: one graded entry adds the severity columns to all.
 	var learned []loopspace.Learned

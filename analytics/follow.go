@@ -60,6 +60,7 @@ type follower struct {
 	lastBatchRows int64
 	// lastDeletion is the sequence of the latest deletion that the follower has read.
 	lastDeletion atomic.Uint64
+	recent       recentChanges
 
 	// The remaining fields control the recovery from a failed batch. What happens depends on the file's sequence:
 	//
@@ -162,6 +163,7 @@ func (f *follower) advance(ctx context.Context) error {
 	changes = limitRows(changes)
 	f.lastBatchRows = rowsIn(changes)
 	for i := range changes {
+		f.recent.note(&changes[i])
 		if changes[i].Deleted != nil {
 			f.lastDeletion.Store(max(f.lastDeletion.Load(), changes[i].Sequence))
 		}

@@ -49,7 +49,7 @@ func (l *layout) examinedDDL() string {
 		return "outcomes." + ident(c.selectExpr) + " AS " + ident(c.name)
 	})
 	return queries.Text("create_examined",
-		l.schema, loopspace.Lower, metricValue, countedSources, sqlList(outcomeColumns), l.space)
+		l.schema, loopspace.Lower, metricValue, countedSources, l.isNotWithdrawnSQL(), sqlList(outcomeColumns), l.space)
 }
 
 // outcomeColumnsAfter returns the columns of outcomes for a view that starts with the columns leading. A factor, label
@@ -135,7 +135,8 @@ func (v *View) JudgedModels(
 		}
 
 		// Apply the rule of campaign_models to two tables that judged_models defines, instead of the stored ones: the
-		// campaign's present learn_from entries, and the evaluations of the sealed versions.
+		// campaign's present learn_from entries, and the evaluations of the sealed versions. The leader leaves out
+		// outranked trials itself, so that a new ranking needs no lookup.
 		entries := learnFromValues(c.Name, l.current, c.LearnFrom)
 		models := campaignModels("current_entries", "sealed_evaluations")
 		query := queries.Text("judged_models", sqlList(sealedRows), c.Name, entries, c.Space, loop.NoEvalSet, models)

@@ -1,6 +1,7 @@
 -- name: campaign_models(evaluated_on, set_suffix, on_named_set, learned_from)
 -- The rule of loop.JudgedModel, over two tables with the columns of evaluated_on and learned_from. The result has one
 -- row per campaign, learn_from entry, model version that the campaign is judged by, and evaluation set of that version.
+-- Outranked trials are listed too, but have no age, and none of their sets counts.
 -- example: evaluated_on = main.evaluated_on
 -- example: on_named_set = evaluations.eval_set = entries.eval_set
 -- example: learned_from = main.learned_from
@@ -69,11 +70,18 @@ WITH evaluations AS (
 		threshold,
 		-- A set counts if the entry names it. If the entry names no set, every set counts except those of other
 		-- campaigns.
-		CASE WHEN candidates.eval_set = '' THEN set_owner IS NULL OR set_owner = campaign ELSE requested END AS counts,
+		CASE WHEN candidates.eval_set = '' THEN set_owner IS NULL OR set_owner = campaign ELSE requested END
+			AND outranked IS NOT TRUE AS counts,
 		coalesce(set_owner, campaign) AS made,
-		first_post
+		first_post,
+		-- Without a record, a model belongs to the round whose evaluation set it has.
+		coalesce(trained_round, CASE WHEN set_owner = campaign THEN try_cast(split_part(evaluated_set, '@', 2) AS INTEGER) END)
+			AS trained_round,
+		training_parameters,
+		outranked
 	FROM candidates
 	JOIN assignments USING (campaign, space, model_line, model_version)
+	LEFT JOIN main._trials USING (campaign, model_line, model_version)
 ), ages AS (
 	-- Number each campaign's versions from the newest, which has age 0, by the time of their first outcome that counts.
 	SELECT
@@ -85,17 +93,19 @@ WITH evaluations AS (
 			ORDER BY min(first_post) FILTER (counts) DESC NULLS LAST, model_version DESC
 		) - 1 AS age
 	FROM assigned
+	WHERE outranked IS NOT TRUE
 	GROUP BY campaign, model_line, model_version
 )
-SELECT assigned.*, age
+SELECT assigned.* EXCLUDE (outranked), age
 FROM assigned
-JOIN ages USING (campaign, model_line, model_version)
+LEFT JOIN ages USING (campaign, model_line, model_version)
 
--- name: create_examined(schema, lower, metric_value, counted_sources, outcome_columns, space)
+-- name: create_examined(schema, lower, metric_value, counted_sources, is_not_withdrawn, outcome_columns, space)
 -- The outcomes of all of a campaign's models. An outcome has failed if the metric of the learn_from entry is beyond its
 -- threshold or, without a threshold, if it is not correct.
 -- example: metric_value = outcomes.iou
 -- example: counted_sources = ('target')
+-- example: is_not_withdrawn = true
 -- example: outcome_columns = outcomes.weather
 -- setup: DROP VIEW s.examined
 CREATE VIEW "$schema".examined AS
@@ -104,15 +114,17 @@ SELECT
 	models.entry,
 	models.age,
 	models.made,
+	models.trained_round,
+	models.training_parameters,
 	CASE
 		WHEN models.threshold IS NULL THEN NOT outcomes.correct
 		WHEN models.better = $lower THEN {metric_value} > models.threshold
 		ELSE {metric_value} < models.threshold
 	END AS failed,
-	models.counts AND outcomes._source IN {counted_sources} AS counts,
+	models.counts AND outcomes._source IN {counted_sources} AND {is_not_withdrawn} AS counts,
 	{outcome_columns}
 FROM "$schema".outcomes
-JOIN main.campaign_models models
+JOIN main._campaign_trials models
 	ON models.model_line = outcomes.model_line
 	AND models.model_version = outcomes.model_version
 	AND models.eval_set = coalesce(outcomes.eval_set, '')

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/file"
 
 	"hone/internal/fault"
+	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/space"
@@ -177,6 +178,7 @@ func (b *batch) insertPending(ctx context.Context) error {
 	}
 
 	firstReference := b.pending[0].change.Sequence
+	firstSequence := slices.Min(lists.Map(b.pending, func(p pendingPart) uint64 { return p.firstSequence }))
 	b.pending = nil
 
 	partByTable := map[string]*loop.Part{} // one part for each table that received rows
@@ -197,6 +199,9 @@ func (b *batch) insertPending(ctx context.Context) error {
 		}
 		if err == nil {
 			err = b.backfillRows(ctx, b.spaces[part.Space], part.Kind, firstReference)
+		}
+		if err == nil && part.Kind == loop.EpochParts {
+			err = b.updateEpochMeans(ctx, b.spaces[part.Space], firstReference, firstSequence)
 		}
 		if err != nil {
 			return fmt.Errorf("summarise the new %s: %w", part.Kind, err)

@@ -90,7 +90,7 @@ var (
 	}
 	modelsTable = sqlTable{
 		name:    "models",
-		comment: "Every model version with posted outcomes.",
+		comment: "Every model version, with its training.",
 		columns: []sqlColumn{
 			modelLineColumn,
 			modelVersionColumn,
@@ -111,6 +111,13 @@ var (
 				sqlType: "MAP(VARCHAR, INTEGER)",
 				comment: "The latest round of each campaign that it was trained on, as in trained_rounds['loop']; NULL if none is recorded.",
 			},
+			varcharColumn("state", "Its training is running, interrupted, failed or finished; NULL if no job has reported it.").
+				nullIfEmpty(),
+			timestampColumn("started_at", "When its training was first heard."),
+			timestampColumn("heard_at", "When its training was last heard."),
+			varcharColumn("parameters", "The training's parameters as JSON, as in parameters->>'lr'.").nullIfEmpty(),
+			varcharColumn("tracker", "The link to the training's page in a tracker.").nullIfEmpty(),
+			varcharColumn("problem", "Why the training has failed.").nullIfEmpty(),
 		},
 	}
 	policiesTable = sqlTable{

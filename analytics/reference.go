@@ -222,6 +222,8 @@ var (
 				"The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them.").
 				fromField("_gates").optionalInPart().asRenamable(),
 			judgeColumn,
+			varcharColumn("label_json", "A generated sample's label.json of at most 1 KiB, as in label_json->>'class'; otherwise NULL.").
+				fromField("_label").optionalInPart().asRenamable(),
 			varcharColumn("_content", "Internal: the digest of an imported sample's input, without its labels.").
 				optionalInPart(),
 			{
@@ -373,13 +375,14 @@ var (
 	examinedView = sqlTable{
 		name:    "examined",
 		view:    true,
-		comment: "The outcomes of each campaign's models on any evaluation set: those of judged, and those that affect no decision, such as outcomes on a held-out test set.",
+		comment: "The outcomes of each campaign's models on any evaluation set: those of judged, and those that affect no decision, such as outcomes on a held-out test set, and those of outranked trials.",
 		columns: []sqlColumn{
 			viewColumn("campaign", "The campaign that is judged by the outcome."),
 			viewColumn("entry",
 				"The position in learn_from that the outcome counts for, from 0. An outcome that matches several entries has a row for each."),
-			viewColumn("age", "The number of the campaign's model versions after the evaluated one; 0 is the newest."),
+			viewColumn("age", "The number of the campaign's model versions after the evaluated one; 0 is the newest. NULL for an outranked trial."),
 			viewColumn("made", "The campaign that made the evaluation sample, or else this campaign."),
+			trainedRoundColumn, trainingParametersColumn,
 			viewColumn("failed",
 				"Whether the model failed: by the entry's metric if that has a threshold, else by correct."),
 			viewColumn("counts", "Whether the outcome affects the campaign's decisions."),

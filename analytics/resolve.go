@@ -280,6 +280,7 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 		Source:       space.Source(source),
 		Weight:       weight,
 		Digest:       d,
+		Campaign:     r.campaign,
 		Place:        place,
 		Example:      example,
 		Origin:       evidence.Origin(origin),

@@ -35,7 +35,7 @@ func fingerprint(formatRevision int) int32 {
 		columns: []column{{name: "factor", sqlName: "factor"}},
 	}
 	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), sharedViewsDDL(), l.viewsDDL())
-	fmt.Fprintln(h, queries.Text("create_asset_licences"))
+	fmt.Fprintln(h, queries.Text("create_asset_licences"), l.insertEpochMeansSQL("", 0))
 	for i := range sharedTables {
 		fmt.Fprintln(h, sharedTables[i].createSQL())
 	}
@@ -166,8 +166,10 @@ func (l *layout) viewsDDL() []string {
 // sharedViewsDDL returns the statements that create the views that belong to no space.
 func sharedViewsDDL() []string {
 	return []string{
-		createView(campaignModelsView.name, campaignModels("main.learned_from", "main.evaluated_on")),
+		createView(campaignTrialsView, campaignModels("main.learned_from", "main.evaluated_on")),
+		createView(campaignModelsView.name, "FROM main."+campaignTrialsView+" WHERE age IS NOT NULL"),
 		queries.Text("create_assets"),
+		queries.Text("create_in_slice"),
 	}
 }
 

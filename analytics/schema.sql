@@ -7,3 +7,14 @@
 INSERT INTO {table}({columns})
 SELECT {expressions}
 FROM {source}
+
+-- name: create_in_slice
+-- Whether a row has one of the listed levels of each factor. A numeric factor is listed by its bins.
+-- setup: DROP MACRO in_slice
+CREATE MACRO in_slice(scenario, levels) AS coalesce(list_bool_and(list_transform(
+	map_entries(levels::MAP(VARCHAR, VARCHAR[])),
+	lambda factor: coalesce(list_contains(factor.value, coalesce(
+		to_json(scenario) ->> ('/' || factor.key || '__level'),
+		to_json(scenario) ->> ('/' || factor.key)
+	)), false)
+)), true)

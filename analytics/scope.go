@@ -150,6 +150,10 @@ func (b *batch) skips(c *loop.Change) bool {
 		space = c.Part.Space
 	case c.Replace != nil:
 		space = c.Replace.Part.Space
+	case c.Trial != nil:
+		space = c.Trial.Space
+	case c.Withdrawn != nil:
+		space = c.Withdrawn.Space
 	default:
 		return false
 	}

@@ -190,7 +190,10 @@ var sharedTables = append([]sqlTable{
 			ubigintColumn("_first", "Internal: the sequence of the first change whose rows it contains."),
 		},
 	},
+	trialsTable,
+	withdrawnSamplesTable,
 	talliesTable,
+	epochMeansTable,
 	repeatsTable,
 	repeatsSearchedTable,
 }, assetTables...)
@@ -199,7 +202,7 @@ var sharedTables = append([]sqlTable{
 var campaignModelsView = sqlTable{
 	name:    "campaign_models",
 	view:    true,
-	comment: "The model versions and evaluation sets that each campaign is judged by. The views judged and examined are built on it.",
+	comment: "The model versions and evaluation sets that each campaign is judged by. Of a round's trials, only the best is listed.",
 	columns: []sqlColumn{
 		campaignColumn,
 		viewColumn("entry", "The position in learn_from that the version counts for, from 0."),
@@ -215,6 +218,14 @@ var campaignModelsView = sqlTable{
 		viewColumn("counts", "Whether outcomes on this set affect the campaign's decisions."),
 		viewColumn("made", "The campaign that made the set's evaluation samples, or else this campaign."),
 		viewColumn("first_post", "When the first outcome on the set was posted."),
+		trainedRoundColumn, trainingParametersColumn,
 		viewColumn("age", "The number of the campaign's later versions; 0 is the newest."),
 	},
 }
+
+var (
+	trainedRoundColumn = viewColumn("trained_round",
+		"The round that the model was trained on. Without a record, that of its evaluation set, or else NULL.")
+	trainingParametersColumn = viewColumn("training_parameters",
+		"The finished training's parameters as JSON, as in training_parameters->>'lr'.")
+)

@@ -48,6 +48,10 @@ func (b *batch) removeAdded(ctx context.Context, l *layout, kind loop.PartKind, 
 	if err != nil {
 		return err
 	}
-	return b.exec(ctx,
+	err = b.exec(ctx,
 		`DELETE FROM `+l.table(string(kind))+` WHERE _sequence BETWEEN ?::UBIGINT AND ?::UBIGINT`, first, last)
+	if err != nil {
+		return err
+	}
+	return b.resetEpochMeans(ctx, l, kind)
 }

@@ -83,7 +83,10 @@ func (b *batch) deleteVoided(ctx context.Context, table partTable, voids []*loop
 	if err := b.tally(ctx, l, table.kind, subtractRows, isVoidedSQL, rows); err != nil {
 		return err
 	}
-	return b.exec(ctx, `DELETE FROM `+l.table(string(table.kind))+` WHERE `+isVoidedSQL, rows)
+	if err := b.exec(ctx, `DELETE FROM `+l.table(string(table.kind))+` WHERE `+isVoidedSQL, rows); err != nil {
+		return err
+	}
+	return b.resetEpochMeans(ctx, l, table.kind)
 }
 
 // listedPart is a row of the table parts.

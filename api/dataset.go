@@ -1,11 +1,15 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
 )
@@ -279,9 +283,30 @@ func (c *Client) ImportDataset(ctx context.Context, name string, i Import) (Impo
 	return resultField(result.Imported, err)
 }
 
-// Withdraw revokes samples that turned out to be bad.
-func (c *Client) Withdraw(ctx context.Context, w Withdraw) (Withdrawn, error) {
-	return postJSON[Withdrawn](ctx, c, v1Path("samples", "withdraw"), w)
+// Withdraw revokes committed samples, in several requests if there are many. After an error, the result has those of the
+// earlier requests.
+func (c *Client) Withdraw(ctx context.Context, w Withdraw) (all Withdrawn, _ error) {
+	const maxDigests, maxNames = 512, 20
+	all.Versions = []string{}
+	for digests := range slices.Chunk(w.Digests, maxDigests) {
+		request := w
+		request.Digests = digests
+		part, err := postJSON[Withdrawn](ctx, c, v1Path("samples", "withdraw"), request)
+		if err != nil && all.Samples > 0 {
+			err = fmt.Errorf("after %d samples were withdrawn: %w", all.Samples, err)
+		}
+		if err != nil {
+			return all, err
+		}
+
+		all.Samples += part.Samples
+		all.Names = lists.Head(append(all.Names, part.Names...), maxNames)
+		all.NotReplaced = cmp.Or(all.NotReplaced, part.NotReplaced)
+		for _, version := range part.Versions {
+			all.Versions = lists.AppendUnique(all.Versions, version)
+		}
+	}
+	return all, nil
 }
 
 // WithdrawUnits withdraws those samples of some units that a worker has delivered. The response has only their number.

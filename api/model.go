@@ -3,11 +3,13 @@ package api
 import (
 	"context"
 	"net/url"
+
+	"hone/loop"
 )
 
 // Seal is the body of POST /v1/models/LINE/VERSION/seal.
 type Seal struct {
-	Rows int64 `json:"rows" minimum:"0" doc:"The number of outcomes (not scores) posted for this model version over all posts or, with ranks, by this rank. An example that was posted again, for example by a restarted job, counts once"`
+	Rows int64 `json:"rows" minimum:"0" doc:"The number of outcomes (not scores) posted for this model version over all posts or, with ranks, by this rank. An example that was posted again, for example by a restarted job, counts once. Rows with an epoch do not count"`
 	// Ranks, Rank and Job identify one process of a distributed job, which does not know what the others have
 	// posted. The last process to finish seals the version.
 	Ranks int    `json:"ranks,omitempty" minimum:"1" maximum:"65536" doc:"The number of processes that post outcomes for this version. It is sealed once all of them have sent this request, or once every example of its evaluation sets has an outcome"`
@@ -45,6 +47,38 @@ type Model struct {
 	Warning   string `json:"warning,omitempty" doc:"Only in the response that seals the version: results that may not be intended, one per line"`
 
 	LateSequence uint64 `json:"late_sequence,omitempty" doc:"The sequence of the last change to its late results, if it has any"`
+
+	State       loop.TrainingState `json:"state,omitempty" enum:"running,interrupted,failed,finished" doc:"The state of its training; omitted for an open version that no job has reported"`
+	Problem     string             `json:"problem,omitempty" doc:"Why the training has failed"`
+	StartedAt   string             `json:"started_at,omitempty" format:"date-time" doc:"When the training was first heard"`
+	HeardAt     string             `json:"heard_at,omitempty" format:"date-time" doc:"When it was last heard"`
+	Parameters  map[string]any     `json:"parameters,omitempty" doc:"The training's parameters"`
+	Tracker     string             `json:"tracker,omitempty" doc:"The link to the training's page in a tracker"`
+	BestEpoch   *float64           `json:"best_epoch,omitempty" doc:"The epoch whose model the job keeps, if it has named one"`
+	OutrankedBy map[string]string  `json:"outranked_by,omitempty" doc:"By campaign: a better or chosen version of the same round. This version does not steer there"`
+	IsChosen    bool               `json:"chosen,omitempty" doc:"Whether a job or a person has chosen it as the model of its round"`
+}
+
+// TrainingReport is the body of POST /v1/models/LINE/VERSION/training. An omitted field keeps its value.
+type TrainingReport struct {
+	Space      string             `json:"space" doc:"The space that the training posts to" example:"parts"`
+	State      loop.TrainingState `json:"state,omitempty" enum:"running,interrupted,failed" doc:"running when a process begins. Omit it in a heartbeat"`
+	Problem    string             `json:"problem,omitempty" maxLength:"500" doc:"With failed: the cause"`
+	Datasets   []string           `json:"datasets,omitempty" maxItems:"1024" doc:"The training data so far, as NAME@VERSION. They say which round waits for the training"`
+	Parameters map[string]any     `json:"parameters,omitempty" doc:"The training's parameters, at most 16 KiB"`
+	Tracker    string             `json:"tracker,omitempty" maxLength:"500" pattern:"^https?://" doc:"The link to the training's page in a tracker"`
+	BestEpoch  *float64           `json:"best_epoch,omitempty" doc:"The epoch whose model the job keeps. The seal takes its results in place of the latest"`
+}
+
+// Choice is the response to POST /v1/models/LINE/VERSION/choose.
+type Choice struct {
+	Rounds map[string]int `json:"rounds" doc:"By campaign: the round whose model the version is"`
+}
+
+// Visit is the body of POST /v1/campaigns/NAME/rounds/NUMBER/visits.
+type Visit struct {
+	Job     string `json:"job" minLength:"1" maxLength:"256" doc:"An ID of the process"`
+	HasLeft bool   `json:"left,omitempty" doc:"Whether the job has left the round"`
 }
 
 // ModelList is the response to GET /v1/models, by line, oldest first.
@@ -105,6 +139,16 @@ type MetricSummary struct {
 // from the server's count.
 func (c *Client) SealModel(ctx context.Context, line, version string, rows int64) (Model, error) {
 	return postJSON[Model](ctx, c, v1Path("models", line, version, "seal"), Seal{Rows: rows})
+}
+
+// ReportTraining reports the state of a version's training, or only that it is alive.
+func (c *Client) ReportTraining(ctx context.Context, line, version string, r TrainingReport) (Model, error) {
+	return postJSON[Model](ctx, c, v1Path("models", line, version, "training"), r)
+}
+
+// ChooseModel makes a sealed version the model of its round, which then waits for no other trial.
+func (c *Client) ChooseModel(ctx context.Context, line, version string) (Choice, error) {
+	return postJSON[Choice](ctx, c, v1Path("models", line, version, "choose"), struct{}{})
 }
 
 // NoteTraining records the dataset versions (NAME@VERSION) that a model version was trained on, and returns all

@@ -26,11 +26,12 @@ const (
 // Round is one decision of a campaign, and its progress. Its counts cover training samples, or evaluation samples
 // if the campaign has no training samples.
 type Round struct {
-	Campaign    string `json:"campaign"`
-	Round       int    `json:"round" doc:"From 1"`
-	State       string `json:"state" enum:"open,published" doc:"published: every quota is committed or abandoned, and the dataset versions exist"`
-	Dataset     string `json:"dataset,omitempty" example:"loop@3" doc:"The training dataset version with all rounds up to this one, except those of a finished search, once published"`
-	EvalDataset string `json:"eval_dataset,omitempty" example:"loop.eval@3" doc:"This round's evaluation version, once published"`
+	Campaign     string `json:"campaign"`
+	Round        int    `json:"round" doc:"From 1"`
+	State        string `json:"state" enum:"open,published" doc:"published: every quota is committed or abandoned, and the dataset versions exist"`
+	Dataset      string `json:"dataset,omitempty" example:"loop@3" doc:"The training dataset version with all rounds up to this one, except those of a finished search, once published"`
+	EvalDataset  string `json:"eval_dataset,omitempty" example:"loop.eval@3" doc:"This round's evaluation version, once published"`
+	FixedDataset string `json:"fixed_dataset,omitempty" example:"loop.fixed-set.eval@1" doc:"The campaign's fixed evaluation set, if any. Round 1 of the campaign NAME.fixed-set publishes it"`
 	Counts
 	Sequence uint64    `json:"sequence" doc:"The sequence of the evidence the round was decided from"`
 	Decision *Decision `json:"decision,omitempty"`

@@ -13,7 +13,7 @@ SELECT outcomes.*, coalesce(evaluated.fixed, MAP {}) AS _fixed
 FROM (
 	SELECT *
 	FROM "$schema".{view}
-	WHERE campaign = $campaign AND entry = $entry AND {condition}
+	WHERE campaign = $campaign AND entry = $entry AND age IS NOT NULL AND {condition} -- an outranked trial has no age
 ) outcomes
 LEFT JOIN (
 	-- The evaluation samples, with the levels that their components fix.

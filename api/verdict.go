@@ -35,6 +35,8 @@ type Verdict struct {
 	Findings []string `json:"findings,omitempty" doc:"What to look at"`
 	Warnings []string `json:"warnings" doc:"What weakens the comparison"`
 
+	Declared []SliceVerdict `json:"declared,omitempty" doc:"The verdict on accuracy in each risk of the space, and in each slice that the arm pins for evaluation"`
+
 	Changes      []SliceChange `json:"changes,omitempty" doc:"Where the models differ most. These differences are not tested"`
 	ChangeMetric string        `json:"change_metric,omitempty" doc:"The figure of the changes; omitted if no slice could be measured"`
 	Shifts       []FactorShift `json:"shifts,omitempty" doc:"How the training samples differ"`
@@ -42,6 +44,16 @@ type Verdict struct {
 
 	Data   *ArmData `json:"data,omitempty" doc:"The arm's training data. Set only together with before"`
 	Before *ArmData `json:"before,omitempty" doc:"The control's training data, if it is the arm before. The shifts then compare the arm with its own first round"`
+}
+
+// SliceVerdict is a [Verdict] within a slice that was declared before the experiment.
+type SliceVerdict struct {
+	Slice      string      `json:"slice" example:"light=low"`
+	Conclusion string      `json:"conclusion" enum:"better,worse,undecided"`
+	Examples   int64       `json:"examples" doc:"The outcomes of one model in the slice. With 0, the other figures are 0 too"`
+	Accuracy   float64     `json:"accuracy"`
+	Control    float64     `json:"control_accuracy"`
+	Interval   *[2]float64 `json:"interval,omitempty" doc:"That of the gain. All slices' intervals hold together with 95% confidence. Omitted with too few seeds or examples"`
 }
 
 // ArmData describes the data of an arm's last training. The numbers are means over the seeds, or 0 if a dataset has

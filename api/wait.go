@@ -13,7 +13,8 @@ const (
 	// It needs a job or new data.
 	WaitScenarios   WaitCode = "scenarios"
 	WaitSealedModel WaitCode = "sealed_model"
-	WaitNextEpoch   WaitCode = "next_epoch"
+	WaitTrials      WaitCode = "trials"
+	WaitChoice      WaitCode = "choice"
 	WaitPhotographs WaitCode = "photographs"
 
 	// It needs a machine or room.
@@ -42,7 +43,7 @@ type Wait struct {
 
 	Generator  string   `json:"generator,omitempty" doc:"With worker: the generator that no connected worker has"`
 	Error      string   `json:"error,omitempty" doc:"With step_retry and unit_retry: what has failed"`
-	ModelLines []string `json:"model_lines,omitempty" doc:"With sealed_model: the lines that each lack a sealed version"`
-	Unsealed   []string `json:"unsealed,omitempty" doc:"With sealed_model: the versions (LINE@VERSION) that some ranks have finished"`
+	ModelLines []string `json:"model_lines,omitempty" doc:"With sealed_model: the lines that each lack a sealed version. With choice: those that lack a chosen one"`
+	Unsealed   []string `json:"unsealed,omitempty" doc:"With sealed_model: the versions (LINE@VERSION) that some ranks have finished. With trials: the awaited trainings"`
 	SignOff    bool     `json:"sign_off,omitempty" doc:"Whether slices await a sign-off, also beside another cause"`
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/coordinator/leader"
+	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/internal/lists"
@@ -112,6 +113,10 @@ func (c *campaignRunner) run(ctx context.Context) error {
 		// Choose what to wait for before the next step. A nil channel never fires.
 		var timer <-chan time.Time
 		changed := c.changed
+		if errors.Is(err, replica.ErrStale) && backoff == retryAfter { // a user has changed the campaign during the step
+			backoff *= 2
+			continue
+		}
 		if err != nil {
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.StepFailed(c.name, err, now) })
 			timer = time.After(backoff)

@@ -17,6 +17,7 @@ import (
 	"hone/coordinator/upkeep"
 	"hone/dataset/media/description"
 	"hone/internal/evalset"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/correction"
 	"hone/loop/space"
@@ -37,6 +38,7 @@ type Gates interface {
 type PartWriter interface {
 	publishing.Writer
 	WriteVerdicts(ctx context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow) (loop.Object, error)
+	WriteOutcomes(ctx context.Context, epoch uint64, space *loop.Space, posts []loop.PostRows) (loop.Object, error)
 	PutEvidence(ctx context.Context, epoch uint64, lines int64, encoded []byte) (loop.Object, error)
 }
 
@@ -58,6 +60,14 @@ type Outcomes interface {
 	CountPosted(
 		ctx context.Context, line, version string, atLeast uint64, mayHave func(space string, kind loop.PartKind) bool,
 	) (loop.Posted, error)
+	// FinalEpochs finds the epochs in some spaces that become the version's outcomes. best may be nil for the latest.
+	FinalEpochs(ctx context.Context, line, version string, spaces []string, best *float64, atLeast uint64) (loop.FinalEpochs, error)
+	// FinalOutcomes passes those outcomes of one set to write, in chunks.
+	FinalOutcomes(
+		ctx context.Context, line, version string, set *loop.FinalSet, write func(*loop.Space, loop.PostRows) error,
+	) error
+	// CompareTrials compares two versions of an entry's line by the entry's metric.
+	CompareTrials(ctx context.Context, space string, from *loop.LearnFrom, versions [2]string, atLeast uint64) (loop.Comparison, error)
 	// Matches compares each row of a post with the current result of its example.
 	Matches(ctx context.Context, space *loop.Space, post *loop.PostRows, atLeast uint64) ([]correction.Match, error)
 	// CountUnscored counts the samples in a post of scores that are new to its version.
@@ -127,8 +137,8 @@ type Coordinator struct {
 	keeper    *upkeep.Keeper
 	publisher *publishing.Publisher
 
-	// finishRankSlot is held while a rank's launch is chosen and recorded: see finishRank.
-	finishRankSlot chan struct{}
+	// sealSlots serialise the seals of each model line: see lockLine.
+	sealSlots []chan struct{}
 	// sessionCounter numbers sessions uniquely across terms.
 	sessionCounter atomic.Uint64
 
@@ -155,13 +165,13 @@ func New(o Options) *Coordinator {
 
 	view, _ := o.View.(upkeep.PurgedView)
 	c := &Coordinator{
-		options:        o,
-		node:           o.Node,
-		log:            o.Logger,
-		keeper:         upkeep.New(o.Node, view, o.Logger, o.Options),
-		ready:          make(chan struct{}),
-		leaderChanged:  make(chan struct{}),
-		finishRankSlot: make(chan struct{}, 1),
+		options:       o,
+		node:          o.Node,
+		log:           o.Logger,
+		keeper:        upkeep.New(o.Node, view, o.Logger, o.Options),
+		ready:         make(chan struct{}),
+		leaderChanged: make(chan struct{}),
+		sealSlots:     lists.Tabulate(sealSlots, func(int) chan struct{} { return make(chan struct{}, 1) }),
 	}
 	c.publisher = publishing.New(publishing.Options{
 		Node:        o.Node,

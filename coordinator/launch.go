@@ -10,16 +10,8 @@ import (
 )
 
 // finishRank records that a rank, one process of a distributed training job, has posted all its outcomes. A launch is
-// one run of that job. Calls are serialised: two ranks that both saw an earlier launch would each start a new one, and
-// the second would replace the first.
+// one run of that job.
 func (c *Coordinator) finishRank(ctx context.Context, in *SealRequest, version func() state.ModelVersion) error {
-	select {
-	case c.finishRankSlot <- struct{}{}:
-		defer func() { <-c.finishRankSlot }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-
 	v := version()
 	_, err := c.node.Propose(ctx, state.Command{FinishRank: &state.FinishRank{
 		Line:    in.Line,

@@ -46,6 +46,14 @@ func RecordsOf(s *state.State) (r loop.Records) {
 			m.PlannedSeeds = v.PlannedSeeds
 			m.Overlapping = v.Overlapping
 			m.TrainedRounds = s.TrainedRounds(&v)
+			m.State = v.TrainingState(time.Now())
+			if t := v.Training; t != nil {
+				m.StartedAt = new(timeFromMicros(t.StartedAt))
+				m.HeardAt = new(timeFromMicros(t.HeardAt))
+				m.Parameters = t.Parameters
+				m.Tracker = t.Tracker
+				m.Problem = t.Problem
+			}
 			if v.Sealed {
 				m.At = new(timeFromMicros(v.At))
 				m.Sequence = new(v.Sequence)

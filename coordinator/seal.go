@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,24 @@ import (
 // Sealing a model version declares that all its outcomes are posted, so that campaigns may learn from it. The request
 // states how many rows were posted, which exposes lost posts. Two things complicate that count: a restarted job posts
 // some examples again, and in a distributed job each rank (process) knows only its own rows.
+//
+// A seal also takes outcomes from the version's final epochs (final_epochs.go), and compares the version with the other
+// trials of its round (trials.go).
+
+// sealSlots is the number of model lines that can be sealed at once.
+const sealSlots = 64
+
+// lockLine serialises the seals of a model line. Otherwise two ranks could each start a new launch or derive the final
+// outcomes, and two trials could miss their comparison.
+func (c *Coordinator) lockLine(ctx context.Context, line string) (unlock func(), _ error) {
+	slot := c.sealSlots[crc32.ChecksumIEEE([]byte(line))%sealSlots]
+	select {
+	case slot <- struct{}{}:
+		return func() { <-slot }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
 
 // SealRequest is a request to close a model version.
 type SealRequest struct {
@@ -50,9 +69,17 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 		c.node.ViewAs(ctx, func(s *state.State) { v, _ = s.Model(in.Line, in.Version) })
 		return v
 	}
-	distributed := in.Ranks > 1
-	if v := version(); v.Sealed && distributed {
+	unlock, err := c.lockLine(ctx, in.Line)
+	if err != nil {
+		return SealResult{}, err
+	}
+	defer unlock()
+
+	if v := version(); v.Sealed && in.Ranks > 1 {
 		return SealResult{ModelVersion: v}, nil // by another rank
+	}
+	if v := version(); v.Sealed && v.Training != nil && uint64(in.Rows)+v.Training.DerivedRows+v.LateRows == v.Rows {
+		return SealResult{ModelVersion: v}, nil // a retry, after the first attempt has derived outcomes
 	}
 
 	if v := version(); v.Sealed && in.isOfOneJob() && v.LateSequence == 0 && uint64(in.Rows) > v.Rows {
@@ -66,12 +93,6 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 	sealed, err := c.trySeal(ctx, in, version)
 	for tries := 1; errors.Is(err, replica.ErrStale) && tries < 5 && ctx.Err() == nil; tries++ {
 		sealed, err = c.trySeal(ctx, in, version)
-	}
-
-	if errors.Is(err, loop.ErrConflict) && distributed {
-		if v := version(); v.Sealed { // two ranks finished concurrently
-			return SealResult{ModelVersion: v}, nil
-		}
 	}
 	return sealed, err
 }
@@ -87,27 +108,26 @@ func (c *Coordinator) trySeal(
 		}
 	}
 
+	finals, err := c.findFinalSets(ctx, in, version())
+	if err != nil {
+		return SealResult{}, err
+	}
+
 	// Find out how many rows count: the number that the request states or, with several ranks, that RowsOfRanks
 	// derives.
 	v := version()
 	rows := uint64(in.Rows)
-
-	var posted loop.Posted
-	if c.options.Outcomes != nil && !v.Sealed {
-		var err error
-		posted, err = c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, c.node.Sequence(), mayHaveRows(&v))
-		if err != nil {
-			return SealResult{}, fmt.Errorf("seal %s@%s: %w", in.Line, in.Version, err)
-		}
+	posted, err := c.countPosted(ctx, in, &v)
+	if err != nil {
+		return SealResult{}, err
 	}
 
 	// v.Rows counts all posted rows, and repeated those whose examples were posted again later.
 	repeated := countRepeated(&posted)
 	distinct := v.Rows - repeated
-	sizes := c.evalSetSizes(posted.Sets)
 	if in.Ranks > 1 {
-		var err error
-		complete := allPosted(&posted, sizes) && c.allScored(&v, posted.Scores)
+		sets := slices.Concat(posted.Sets, lists.Map(finals, asPostedSet))
+		complete := allPosted(sets, c.evalSetSizes(sets)) && c.allScored(&v, posted.Scores)
 		rows, err = leader.RowsOfRanks(&v, distinct, maxRowsPerExample(posted.Sets), complete)
 		if err != nil || rows == leader.RanksPending {
 			return SealResult{ModelVersion: v}, err
@@ -124,7 +144,30 @@ func (c *Coordinator) trySeal(
 		rows = distinct
 	}
 
+	// The request may count the derived outcomes, or leave them out.
+	var derived uint64
+	if len(finals) > 0 {
+		derived, err = c.deriveOutcomes(ctx, in, finals)
+		if err != nil {
+			return SealResult{}, err
+		}
+		if rows == distinct || rows == v.Rows {
+			rows += derived
+		}
+		distinct += derived
+		warnings = append(warnings, shortEpochWarnings(finals)...)
+
+		v = version()
+		posted, err = c.countPosted(ctx, in, &v)
+		if err != nil {
+			return SealResult{}, err
+		}
+	}
+
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
+	if v.Training != nil {
+		seal.DerivedRows = derived
+	}
 
 	// Void the repeated outcomes if the number of rows leaves them out. Repeated scores are always voided.
 	dropRepeats := repeated > 0 && rows == distinct
@@ -142,7 +185,13 @@ func (c *Coordinator) trySeal(
 		}
 	}
 
-	seal.Partial = leader.PartialSets(posted.Sets, sizes, dropRepeats)
+	seal.Partial = leader.PartialSets(posted.Sets, c.evalSetSizes(posted.Sets), dropRepeats)
+	if !v.Sealed {
+		seal.Rankings, err = c.rankTrial(ctx, in.Line, in.Version)
+		if err != nil {
+			return SealResult{}, err
+		}
+	}
 
 	notices := c.endNotices(ctx, in.Line) // before the seal, which may begin the last round
 
@@ -161,6 +210,18 @@ func (c *Coordinator) trySeal(
 	}
 	_ = event.(state.ModelSealed) // asserts the type of the result
 	return SealResult{version(), slices.Concat(warnings, c.sealWarnings(ctx, in.Line, &posted), notices)}, nil
+}
+
+// countPosted counts the rows of a version that is not sealed.
+func (c *Coordinator) countPosted(ctx context.Context, in *SealRequest, v *state.ModelVersion) (loop.Posted, error) {
+	if c.options.Outcomes == nil || v.Sealed {
+		return loop.Posted{}, nil
+	}
+	posted, err := c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, c.node.Sequence(), mayHaveRows(v))
+	if err != nil {
+		return posted, fmt.Errorf("seal %s@%s: %w", in.Line, in.Version, err)
+	}
+	return posted, nil
 }
 
 // mayHaveRows returns a function that reports whether a version may have outcomes, or scores, in a space.
@@ -190,26 +251,30 @@ func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loo
 	}
 
 	hasFactors := slices.ContainsFunc(posted.Sets, func(s loop.PostedSet) bool { return !s.Factorless })
-	if posted.Scores > 0 || len(posted.Sets) == 0 || hasFactors {
+	if posted.Scores > 0 || hasFactors {
 		return warnings
 	}
 
 	c.node.ViewAs(ctx, func(s *state.State) {
 		for _, campaign := range s.Campaigns() {
 			spec := campaign.Campaign
-			policy, ok := s.Policy(spec.Policy, campaign.PolicyVersion)
-			adapts := ok && decide.UsesEvidence(policy.Policy.Strategy)
 			hasRoundsLeft := campaign.State != state.Closed && campaign.Round < spec.Rounds
 			learnsFromLine := slices.ContainsFunc(spec.LearnFrom, func(l loop.LearnFrom) bool {
 				return l.ModelLine == line
 			})
-			if adapts && spec.TiltBy == "" && hasRoundsLeft && learnsFromLine {
+			if !s.NeedsResults(spec.Name) || !hasRoundsLeft || !learnsFromLine {
+				continue
+			}
+			if len(posted.Sets) == 0 {
+				warnings = append(warnings, fmt.Sprintf("The version has no outcomes, so it opens no round of campaign %q. "+
+					"Post a row for each example, at least in the last epoch. If the labels come later, use hone model choose.", spec.Name))
+			} else {
 				warnings = append(warnings,
 					fmt.Sprintf("The version has no sample scores, and no outcome has a label or a value for any factor of space %q, so campaign %q learns nothing from it. "+
 						"Post scores, or give each row a label, a scenario or a sample; in a table, name the columns after the factors.",
 						spec.Space, spec.Name))
-				return
 			}
+			return
 		}
 	})
 
@@ -270,9 +335,9 @@ func (c *Coordinator) evalSetSizes(sets []loop.PostedSet) []int64 {
 }
 
 // allPosted reports whether outcomes of all examples of all sets were posted.
-func allPosted(posted *loop.Posted, sizes []int64) bool {
+func allPosted(sets []loop.PostedSet, sizes []int64) bool {
 	for i := range sizes {
-		if sizes[i] == 0 || posted.Sets[i].Examples < sizes[i] {
+		if sizes[i] == 0 || sets[i].Examples < sizes[i] {
 			return false
 		}
 	}

@@ -316,7 +316,7 @@ func (b *builder) setCell(col *column, cells *cellReader, row int) {
 	case col.kind == metricKind:
 		b.setMetric(col.index, cells.number(row))
 	case col.kind == figureKind:
-		b.addFigure(col.name, cells.number(row))
+		b.addFigure(figure{name: col.name, value: cells.number(row)})
 
 	// The column is a factor.
 	case cells.text != nil:

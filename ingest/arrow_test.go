@@ -216,7 +216,7 @@ func TestRefusedArrow(t *testing.T) {
 	}
 }
 
-// TestArrowNaN: Arrow can say what JSON cannot.
+// TestArrowNaN: a factor must be finite, but a loss need not be.
 func TestArrowNaN(t *testing.T) {
 	schema := arrow.NewSchema(append(common[:2:2], field("loss", arrow.PrimitiveTypes.Float64), field("size", arrow.PrimitiveTypes.Float64)), nil)
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
@@ -236,12 +236,11 @@ func TestArrowNaN(t *testing.T) {
 	w.Close()
 	server, _ := serve(t, newWorld(), Options{})
 	got := post(t, server, api.Arrow, &out)
-	if got.status != 422 || len(got.Errors) != 6 {
+	if got.status != 422 || len(got.Errors) != 3 {
 		t.Fatalf("got %d\n%s", got.status, got.where())
 	}
 
-	for i, want := range []string{"row 1, column size: NaN is not a value", "row 1, column loss: NaN is not a loss", "row 2, column size: +Inf", "row 2, column loss: +Inf",
-		"row 3, column size: -Inf", "row 3, column loss: -Inf"} {
+	for i, want := range []string{"row 1, column size: NaN is not a value", "row 2, column size: +Inf", "row 3, column size: -Inf"} {
 		if line := got.Errors[i].Location + ": " + got.Errors[i].Message; !strings.HasPrefix(line, want) {
 			t.Errorf("mistake %d is %s, want %s", i+1, line, want)
 		}

@@ -111,7 +111,7 @@ func (b *builder) setCSVCell(c *column, text string) {
 	case isNumber && c.kind == metricKind:
 		b.setMetric(c.index, number)
 	case isNumber && c.kind == figureKind:
-		b.addFigure(c.name, number)
+		b.addFigure(figure{name: c.name, value: number})
 	case c.kind == metricKind, c.kind == figureKind:
 		b.draft.hasThresholdMetric = true // counts as given
 		reportNot("a number")

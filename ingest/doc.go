@@ -13,7 +13,7 @@
 // being decoded. To charge a post is to count memory against its limit. References such as C10 are to docs/rules.md.
 //
 // Rows with an epoch are results of an unfinished model. They are validated like outcomes, but stored in parts of their
-// own, so that no round, alert or seal sees them.
+// own, so that no round or alert sees them. The seal copies the final epoch.
 //
 // # What it owns
 //

@@ -9,7 +9,6 @@ import (
 	"hone/loop"
 	"hone/loop/aggregate"
 	"hone/loop/space"
-	"hone/loop/statistics"
 )
 
 // This file handles rows with an epoch. Such a row is either the outcome of an example, or has figures: numbers of any
@@ -26,10 +25,11 @@ var (
 	exampleIndex = columnIndex(loop.OutcomeColumns, exampleColumn)
 )
 
-// figure is a number whose name is no row field, factor or metric. Its value is NaN if it is missing.
+// figure is a number whose name is no row field, factor or metric.
 type figure struct {
-	name  string
-	value float64
+	name      string
+	value     float64
+	isMissing bool
 }
 
 // takesEpochs reports whether rows may have an epoch. A space may use that name for a column of its own.
@@ -45,12 +45,12 @@ func (b *builder) hasFigureColumns(names []string) bool {
 }
 
 // addFigure keeps a number of an unknown name until the row's end, which shows whether it is a figure or a mistake.
-func (b *builder) addFigure(name string, value float64) {
+func (b *builder) addFigure(f figure) {
 	if len(b.draft.figures) == maxFigures {
-		b.addUnknownColumn(name)
+		b.addUnknownColumn(f.name)
 		return
 	}
-	b.draft.figures = append(b.draft.figures, figure{name, value})
+	b.draft.figures = append(b.draft.figures, f)
 }
 
 // addUnknownColumn records that the draft has a column of an unknown name.
@@ -95,29 +95,30 @@ func (b *builder) endFigures() {
 	b.appendRow()
 }
 
-// encodeFigures returns all finite numbers of the draft as a JSON object. A training that diverges has others.
+// encodeFigures returns all numbers of the draft as a JSON object. Those that are not finite are strings.
 func (b *builder) encodeFigures() string {
 	d := &b.draft
-	numbers := map[string]float64{}
-	add := func(name string, value float64) {
-		if statistics.Finite(value) {
-			numbers[name] = value
+	numbers := map[string]any{}
+	for _, f := range d.figures {
+		if !f.isMissing {
+			numbers[f.name] = jsonSafe(f.value)
 		}
 	}
-
-	for _, f := range d.figures {
-		add(f.name, f.value)
-	}
 	for i, value := range d.metrics {
-		add(b.metricSet.all[i].Name, value)
+		if !math.IsNaN(value) {
+			numbers[b.metricSet.all[i].Name] = value
+		}
+	}
+	for _, m := range d.nonFinite {
+		numbers[b.metricSet.all[m.index].Name] = jsonSafe(m.value)
 	}
 	for i := range epochIndex {
 		if d.raw[i].Known && b.isNumeric(i) {
-			add(b.columns[i].Name, d.raw[i].Number)
+			numbers[b.columns[i].Name] = jsonSafe(d.raw[i].Number)
 		}
 	}
 
-	text, _ := json.Marshal(numbers) // finite numbers always encode
+	text, _ := json.Marshal(numbers) // strings and finite numbers always encode
 	return string(text)
 }
 

@@ -115,12 +115,11 @@ func (s *metricSet) copyToSlab(metrics []float64) []float64 {
 // setMetric sets a metric of the draft.
 func (b *builder) setMetric(index int, v float64) {
 	d := &b.draft
-	d.hasThresholdMetric = d.hasThresholdMetric || b.metricSet.all[index].Fail != nil
 	if !statistics.Finite(v) {
-		b.addError(b.metricSet.all[index].Name, jsonSafe(v),
-			"%v is not a finite number (null where it was not measured)", v)
+		d.nonFinite = append(d.nonFinite, nonFiniteMetric{index, v})
 		return
 	}
+	d.hasThresholdMetric = d.hasThresholdMetric || b.metricSet.all[index].Fail != nil
 	d.metrics[index] = v
 	d.hasMetrics = true
 }

@@ -138,8 +138,6 @@ func TestRefusedMetrics(t *testing.T) {
 		{`{"example":"e","iou":1,"dice":1}`, 422, `row 1, column dice: "dice" is a metric of task "segment", and the rows are of task "detect"`},
 		{`{"example":"e","iou":"1"}`, 422, `row 1, column iou: "1" is not a number`},
 		{`{"example":"e","iou":{"a":[1]}}`, 422, `row 1, column iou: {"a":[1]} is not a number`},
-		{`{"example":"e","iou":1e999}`, 422, `row 1, column iou: +Inf is not a finite number`},
-		{`{"example":"e","iou":-1e999,"error_mm":6}`, 422, `row 1, column iou: -Inf is not a finite number`},
 		{`{"example":"e","iou":NaN}`, 400, `row 1: NaN and Infinity are not JSON`},
 		{`{"example":"e","iou":1,"iou":null}`, 400, `row 1: duplicate metric "iou"`},
 		{`{"example":"e"}`, 422, `row 1, column correct: missing (true or false, or else a number for iou or error_mm)`},
@@ -282,4 +280,32 @@ func FuzzMetrics(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestADivergedResultCountsAsTheWorstValue(t *testing.T) {
+	unknown := math.NaN()
+	for name, c := range map[string]struct {
+		columns      string
+		correct      bool
+		iou, errorMM float64
+	}{
+		"an infinite error fails":                    {`"error_mm":"Infinity"`, false, unknown, loop.WorstMetric},
+		"a number beyond the range is infinite":      {`"iou":-1e999`, false, -loop.WorstMetric, unknown},
+		"infinity in the better direction passes":    {`"iou":"Infinity"`, true, unknown, unknown},
+		"NaN fails if nothing else judges":           {`"error_mm":"NaN"`, false, unknown, loop.WorstMetric},
+		"NaN beside another judgement is unmeasured": {`"error_mm":"NaN","iou":0.9`, true, .9, unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld()
+			w.space = taskSpace()
+			server, _ := serve(t, w, Options{})
+
+			got := post(t, server, api.NDJSON, strings.NewReader(`{"example":"e",`+c.columns+`}`), "task", "detect")
+
+			if got.status != 200 {
+				t.Fatalf("status %d: %s", got.status, got.where())
+			}
+			sameMetrics(t, w.counted[0].Rows[0], c.correct, unknown, c.iou, c.errorMM, unknown)
+		})
+	}
 }

@@ -3,13 +3,11 @@ package ingest
 import (
 	"bufio"
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"sync"
-
-	"encoding/json/jsontext"
 
 	"hone/loop"
 	"hone/loop/space"
@@ -137,18 +135,19 @@ func (b *builder) readMember(d *rowDecoder, key []byte) error {
 
 // readUnknownMember reads the value of a key that names no row field, metric or factor. A number may be a figure.
 func (b *builder) readUnknownMember(d *rowDecoder, name string) error {
-	kind := d.PeekKind()
-	if !b.takesEpochs() || (kind != '0' && kind != 'n') {
+	if kind := d.PeekKind(); kind == '{' || kind == '[' {
 		b.addUnknownColumn(name)
 		return d.SkipValue()
 	}
 
 	value, err := d.ReadValue()
-	number := math.NaN()
-	if kind == '0' {
-		number = numberOf(value)
+	number, isNumber := resultOf(value)
+	isMissing := value.Kind() == 'n'
+	if b.takesEpochs() && (isNumber || isMissing) {
+		b.addFigure(figure{name, number, isMissing})
+	} else {
+		b.addUnknownColumn(name)
 	}
-	b.addFigure(name, number)
 	return err
 }
 
@@ -182,11 +181,12 @@ func (b *builder) setJSONField(index int, value jsontext.Value) {
 			b.rejectType(column.Name, value, "true or false")
 		}
 	case loop.OutcomeNumber, loop.OutcomeExact, loop.OutcomeWhole:
-		if kind != '0' {
+		number, isNumber := resultOf(value)
+		if !isNumber {
 			b.rejectType(column.Name, value, "a number")
 			return
 		}
-		*raw = loop.OutcomeValue{Number: numberOf(value), Known: true}
+		*raw = loop.OutcomeValue{Number: number, Known: true}
 	default:
 		b.setJSONText(index, value)
 	}
@@ -194,10 +194,11 @@ func (b *builder) setJSONField(index int, value jsontext.Value) {
 
 // setJSONMetric sets a metric. null means that it was not measured.
 func (b *builder) setJSONMetric(index int, value jsontext.Value) {
-	switch value.Kind() {
-	case 'n':
-	case '0':
-		b.setMetric(index, numberOf(value))
+	number, isNumber := resultOf(value)
+	switch {
+	case value.Kind() == 'n':
+	case isNumber:
+		b.setMetric(index, number)
 	default:
 		b.draft.hasThresholdMetric = true // so that correct is not also reported as missing
 		b.rejectType(b.metricSet.all[index].Name, value, "a number")

@@ -283,7 +283,7 @@ func observedWindow(o *loop.Outcome, now time.Time) (from, until int64) {
 }
 
 func isRealExample(o *loop.Outcome) bool {
-	return o.Origin == evidence.Real && !aggregate.IsTotal(o.Example) && o.Epoch == nil
+	return o.Origin == evidence.Real && !aggregate.IsTotal(o.Example)
 }
 
 // observedGroup returns the group of an outcome's observation. Names are unique only within an evaluation set, a day

@@ -164,6 +164,9 @@ func (in *Ingest) commitPost(
 ) (api.Posted, error) {
 	for i := range b.outcomes {
 		b.outcomes[i].Job = b.job
+		if epoch := b.outcomes[i].Epoch; epoch != nil {
+			epoch.Rank = b.rank
+		}
 	}
 	rows := loop.PostRows{Post: *post, Rows: b.outcomes}
 	rows.Post.Body = b.capture.extendDigest(body.digest())

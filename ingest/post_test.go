@@ -122,7 +122,6 @@ func TestRefusedNDJSON(t *testing.T) {
 		{"correct a number", `{"example":"e","correct":1}`, 422, []string{"row 1, column correct: 1 is not true or false"}},
 		{"nothing named", `{"correct":true}`, 422, []string{"row 1, column example: the row names neither an example nor a sample"}},
 		{"loss too large", `{"example":"e","correct":true,"loss":1e4}`, 422, []string{"row 1, column loss: 10000 is not a loss"}},
-		{"loss infinite", `{"example":"e","correct":true,"loss":1e999}`, 422, []string{"row 1, column loss: +Inf is not a loss"}},
 		{"loss a string", `{"example":"e","correct":true,"loss":"1"}`, 422, []string{`row 1, column loss: "1" is not a number`}},
 		{"loss NaN", `{"example":"e","correct":true,"loss":NaN}`, 400, []string{"row 1: NaN and Infinity are not JSON"}},
 		{"loss -Infinity", `{"example":"e","correct":true,"loss":-Infinity}`, 400, []string{"row 1: NaN and Infinity are not JSON"}},

@@ -19,6 +19,9 @@ const Path = "/v1/outcomes"
 // jobHeader names the job of a post. Unlike a parameter, it is no part of the post's identity.
 const jobHeader = "Hone-Job"
 
+// rankHeader has the rank of the process that posts.
+const rankHeader = "Hone-Rank"
+
 // Register adds the routes of outcomes, observations and scores to a server and its OpenAPI. The body is read
 // as a stream, which huma's typed operations cannot do, so the operation is
 // described by hand and served through the adapter.
@@ -70,6 +73,12 @@ func (in *Ingest) Register(server huma.API) {
 				Description: "An ID that all posts of one evaluation share, and that the next evaluation lacks. " +
 					"A job's rows of an example replace all objects that earlier jobs have posted for it",
 				Schema: &huma.Schema{Type: huma.TypeString, MaxLength: new(maxName)},
+			},
+			{
+				Name:        rankHeader,
+				In:          "header",
+				Description: "The process's rank in a distributed job. Only rank 0 restarts a learning curve by repeating an epoch",
+				Schema:      &huma.Schema{Type: huma.TypeInteger, Minimum: new(0.0)},
 			},
 		},
 		RequestBody: in.requestBody(row,
@@ -214,6 +223,7 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 		b.capture = capture
 		b.observedBy = c.Query("observed_by")
 		b.job = cmp.Or(c.Header(jobHeader), loop.UnknownJob)
+		b.rank, _ = strconv.Atoi(c.Header(rankHeader)) // without one, the process counts as rank 0
 		return b, nil
 	})
 }

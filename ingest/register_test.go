@@ -57,7 +57,7 @@ func TestOpenAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	op, ok := doc.Paths["/v1/outcomes"]["post"]
-	if !ok || len(op.Parameters) != 11 || len(op.RequestBody.Content) != 5 || len(op.Responses) != 8 {
+	if !ok || len(op.Parameters) != 12 || len(op.RequestBody.Content) != 5 || len(op.Responses) != 8 {
 		t.Fatalf("got %+v", op)
 	}
 

@@ -38,6 +38,8 @@ func (b *builder) endOutcome() {
 		if b.rejectUndeclaredTotal() {
 			return
 		}
+	} else {
+		b.replaceNonFinite()
 	}
 	for _, f := range d.figures {
 		b.addUnknownColumn(f.name)

@@ -18,6 +18,9 @@ func (b *builder) setLevel(f int, name string) {
 		b.draft.codes[f] = code
 		return
 	}
+	if name == "NaN" { // a client cannot tell a missing factor from a metric that is not a number
+		return
+	}
 	if b.expectsNewLevels { // a job that has not learned of a rename does not name a new level
 		if code, ok := b.levels[f][space.PresentName(&b.space.Factors[f], name)]; ok {
 			b.draft.codes[f] = code

@@ -73,6 +73,8 @@ type draft struct {
 	newValues map[string]string
 	// figures holds the numbers of unknown names.
 	figures []figure
+	// nonFinite holds the metrics that are infinite or NaN, until the row's end decides what they count as.
+	nonFinite []nonFiniteMetric
 }
 
 // builder validates drafts against a space and turns them into outcomes. All decoders fill its draft, so a row means
@@ -90,8 +92,13 @@ type builder struct {
 	// observedBy is the parameter observed_by of a post of outcomes: the source of its examples, if they are a
 	// representative sample of deployment.
 	observedBy string
-	// job is that of all rows of a post of outcomes.
-	job string
+	// job and rank are those of all rows of a post of outcomes.
+	job  string
+	rank int
+	// worstRows and unmeasuredRows count the rows in which a value that is not finite counts as the worst, or as unknown.
+	worstRows, unmeasuredRows int
+	// strayFixedSet names a fixed evaluation set whose samples the post has under another name.
+	strayFixedSet string
 	// capture applies to the outcomes that do not state their own.
 	capture capture
 	// expectsNewLevels is set if outcomes may have values for which the space has no level.
@@ -242,6 +249,7 @@ func (b *builder) begin(line int) error {
 
 	d := &b.draft
 	clear(d.raw)
+	d.nonFinite = d.nonFinite[:0]
 	for f := range d.codes {
 		d.codes[f] = loopspace.Unknown
 	}

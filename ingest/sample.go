@@ -219,6 +219,10 @@ func (b *builder) resolveRow(out *loop.Outcome, found *foundSamples, evalSet str
 		b.ambiguous++
 	}
 	b.applySample(out, &sample)
+	if loop.IsFixedCampaign(sample.Campaign) && loop.EvaluatedCampaign(evalSet) != sample.Campaign {
+		out.Source = "" // under any other name, the set would steer
+		b.strayFixedSet = loop.EvaluationSet(sample.Campaign) + "@1"
+	}
 }
 
 // unresolvedPlaces lists the samples that rows identify by a place, where the digest alone is ambiguous or resolves

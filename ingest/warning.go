@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/aggregate"
 	"hone/loop/space"
 )
 
@@ -47,7 +48,11 @@ func (b *builder) warnings() string {
 		}
 	}
 
-	var lines []string
+	lines := b.nonFiniteWarnings()
+	if b.strayFixedSet != "" {
+		lines = append(lines, "Some rows are about samples of a fixed evaluation set, which never steers. "+
+			"To compare models on it, post them with the eval_set "+b.strayFixedSet+".")
+	}
 	for _, excess := range lists.SortedKeys(outOfRange) {
 		lines = append(lines,
 			fmt.Sprintf("%d of %d rows have %s, beyond the factor's edges. Their values are kept, and count in a bin once the edges are widened.",
@@ -65,7 +70,9 @@ func (b *builder) warnings() string {
 			fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).",
 				b.ambiguous))
 	}
-	mayBeIntended := func(o loop.Outcome) bool { return isRealExample(&o) || !o.Sample.IsZero() || o.Epoch != nil }
+	mayBeIntended := func(o loop.Outcome) bool {
+		return isRealExample(&o) || !o.Sample.IsZero() || aggregate.IsTotal(o.Example) && o.Epoch != nil
+	}
 	if b.observedBy != "" && !slices.ContainsFunc(b.outcomes, mayBeIntended) {
 		lines = append(lines, "No row is a real example, so none counts as an observation of deployment.")
 	}

@@ -54,8 +54,10 @@ type Campaign struct {
 
 	// Evaluation gives each round's evaluation samples, which Samples does not include.
 	Evaluation space.EvaluationPlan `json:"evaluation,omitempty" doc:"Evaluation samples to make in each round. They are never used for training."`
-	LearnFrom  []LearnFrom          `json:"learn_from,omitempty" doc:"The model lines whose outcomes steer the campaign."`
-	Gates      []string             `json:"gates,omitempty" read:"custom" items:"oneOf: [{$ref: '#/$defs/name'}, {type: object, minProperties: 1, maxProperties: 1, propertyNames: {$ref: '#/$defs/name'}, additionalProperties: {type: [object, 'null']}}]" doc:"Every campaign has the gate media (every file of a known format is whole, finite and not blank), which is listed only to set its parameters. Further checks that every sample must pass, in this order: format (has a readable image, such as image.png or image.jpg, and label.json, and every .png and .json parses), blank (the image has more than one colour), labels (boxes.json, mask.png and similar files are valid and lie within the image), artifacts (the image has no more noise, checkerboard pattern or banding than a reference), duplicates (is no exact or near copy of another sample of the campaign), alignment (the image resembles real images of its class), privacy (the image is no copy of a protected record), likeness (has a readable image; it holds the real images for tilt_by), and those of hone serve --gate-cmd. A generator whose declared files lack one that a gate needs is rejected; hone gate list names the files and parameters. An entry is NAME, or {NAME: {PARAMETER: VALUE}}."`
+	// FixedEvaluation is the size of the set that the campaign [FixedCampaign] makes, or 0.
+	FixedEvaluation uint64      `json:"fixed_evaluation,omitempty" ref:"count" doc:"The size of an evaluation set that is made once, from the target distribution, and never steers. With it, hone model compare pairs the models of any two rounds."`
+	LearnFrom       []LearnFrom `json:"learn_from,omitempty" doc:"The model lines whose outcomes steer the campaign."`
+	Gates           []string    `json:"gates,omitempty" read:"custom" items:"oneOf: [{$ref: '#/$defs/name'}, {type: object, minProperties: 1, maxProperties: 1, propertyNames: {$ref: '#/$defs/name'}, additionalProperties: {type: [object, 'null']}}]" doc:"Every campaign has the gate media (every file of a known format is whole, finite and not blank), which is listed only to set its parameters. Further checks that every sample must pass, in this order: format (has a readable image, such as image.png or image.jpg, and label.json, and every .png and .json parses), blank (the image has more than one colour), labels (boxes.json, mask.png and similar files are valid and lie within the image), artifacts (the image has no more noise, checkerboard pattern or banding than a reference), duplicates (is no exact or near copy of another sample of the campaign), alignment (the image resembles real images of its class), privacy (the image is no copy of a protected record), likeness (has a readable image; it holds the real images for tilt_by), and those of hone serve --gate-cmd. A generator whose declared files lack one that a gate needs is rejected; hone gate list names the files and parameters. An entry is NAME, or {NAME: {PARAMETER: VALUE}}."`
 	// GateSetups holds the gates' parameters and references. FalseRejections is the share of valid samples of any
 	// stratum that the calibrated gates may reject together; 0 means DefaultFalseRejections (C30).
 	GateSetups      GateSetups `json:"gate_setups,omitempty"`
@@ -75,6 +77,8 @@ type Campaign struct {
 	// QuotaBy names a factor by whose levels every training component is split, so that
 	// the counts of each level are exact too (C6). Empty: no split.
 	QuotaBy string `json:"quota_by,omitempty" after:"tilt_by" doc:"A factor whose per-level sample counts are also met exactly."`
+	// QuotaShares is SharesStated, or else empty or SharesSteered.
+	QuotaShares string `json:"quota_shares,omitempty" after:"quota_by" schema:"enum: [steered, stated], default: steered" doc:"The shares of the levels of quota_by: those of the steered mixture, or those that the space states. With stated, each round steers only within the levels."`
 	// Advance says when a round is decided (C8). With "sealed", the round before it must be published, and the model
 	// version trained on that must be sealed, which declares that all its outcomes have been posted. With "published",
 	// the campaign waits for no model.
@@ -128,7 +132,34 @@ type LearnFrom struct {
 	Metric string `json:"metric,omitempty" doc:"The metric to optimize: a metric of the task, or the posted loss. Default: the posted value of correct."`
 	// Importance weights the entry against the others; 0 means 1.
 	Importance float64 `json:"importance,omitempty" positive:"a number above 0; 1 if it is left out" schema:"maximum: 1000000, default: 1" doc:"The weight of this entry relative to the others."`
+	// Trials and Choose say when a round has its model (C8).
+	Trials int    `json:"trials,omitempty" schema:"minimum: 1, maximum: 10000" doc:"The number of trainings that must have ended on each round, for a sweep whose trials start one after another. Default: those that have begun."`
+	Choose string `json:"choose,omitempty" schema:"enum: [best, manual], default: best" doc:"Which of a round's trials steers: the best by metric, or the one that a job or a person names with hone model choose."`
 }
+
+// The values of Campaign.QuotaShares.
+const (
+	SharesSteered = "steered"
+	SharesStated  = "stated"
+)
+
+// FixedCampaign returns the name of the campaign that makes another's fixed evaluation set. Outcomes on another
+// campaign's set are no evidence, so that set never steers.
+func FixedCampaign(campaign string) string { return campaign + fixedSuffix }
+
+// IsFixedCampaign reports whether a name is one that [FixedCampaign] returns.
+func IsFixedCampaign(name string) bool { return strings.HasSuffix(name, fixedSuffix) }
+
+const fixedSuffix = ".fixed-set"
+
+// The values of LearnFrom.Choose. An empty one means ChooseBest.
+const (
+	ChooseBest   = "best"
+	ChooseManual = "manual"
+)
+
+// ExpectsTrials reports whether the entry says how a round's trials end.
+func (l LearnFrom) ExpectsTrials() bool { return l.Trials != 0 || l.Choose != "" }
 
 // MetricLoss is the metric that stands for the posted loss. No metric of a space has
 // this name, because it is a column of the outcomes.
@@ -211,6 +242,14 @@ func (c *Campaign) validateScalars(s *Space) error {
 		return invalid.Errorf("name", "%q is too long for the name of its evaluation set, %s",
 			c.Name, EvaluationSet(c.Name)).
 			WithRemedy("at most %d letters", 63-len(evaluationSuffix))
+	case c.FixedEvaluation > 0 && !sample.ValidName(EvaluationSet(FixedCampaign(c.Name))):
+		return invalid.Errorf("name", "%q is too long for the name of its fixed evaluation set, %s",
+			c.Name, EvaluationSet(FixedCampaign(c.Name)))
+	case c.QuotaShares != "" && c.QuotaShares != SharesSteered && c.QuotaShares != SharesStated:
+		return invalid.Errorf("quota_shares", "%q is neither %s nor %s", c.QuotaShares, SharesSteered, SharesStated)
+	case c.QuotaShares == SharesStated && (c.QuotaBy == "" || len(c.Make) > 0):
+		return invalid.Errorf("quota_shares", "it needs the key quota_by, and a campaign without make").
+			WithRemedy("name the class factor, as in quota_by: part")
 	case c.Space != s.Name:
 		return invalid.Errorf("space", "the campaign uses space %q, not %q", c.Space, s.Name)
 	case len(c.Make) == 0 && !sample.ValidName(c.Policy):
@@ -297,6 +336,10 @@ func (l *LearnFrom) validate(s *Space, field string) error {
 		return invalid.Errorf(field+".metric", "%s has no metric %q", scope, l.Metric).
 			WithRemedy("one of %s; omit it to use the correct column",
 				strings.Join(append(space.MetricNames(s, l.Task), MetricLoss), ", "))
+	case l.Trials < 0:
+		return invalid.Errorf(field+".trials", "%d is not a number of trainings", l.Trials)
+	case l.Choose != "" && l.Choose != ChooseBest && l.Choose != ChooseManual:
+		return invalid.Errorf(field+".choose", "%q is neither %s nor %s", l.Choose, ChooseBest, ChooseManual)
 	case !(l.Importance >= 0 && l.Importance <= maxImportance):
 		return invalid.Errorf(field+".importance", "%v is not an importance", l.Importance).
 			WithRemedy("above 0, at most %g", maxImportance)

@@ -35,7 +35,7 @@ const (
 )
 
 // Change is one entry of the replicated catalogue. A view applies all of them in order,
-// each exactly once. Exactly one of Space, Round, Part, Void, Replace, Assets and Deleted is set.
+// each exactly once. Exactly one of Space, Round, Part, Void, Replace, Assets, Trial, Withdrawn and Deleted is set.
 type Change struct {
 	// Sequence numbers the changes from 1, with gaps only where a Replace or Deleted removed changes. A part is
 	// identified by the sequence of the change that added it, never by its digest (C20).
@@ -62,11 +62,44 @@ type Change struct {
 	Replace *Replace `json:"replace,omitempty"`
 	// Assets imports or withdraws assets.
 	Assets *AssetChange `json:"assets,omitempty"`
+	// Trial describes a finished model, and says whether it counts for its campaign.
+	Trial *Trial `json:"trial,omitempty"`
+	// Withdrawn lists samples that a user has withdrawn. Other changes void their rows.
+	Withdrawn *Withdrawn `json:"withdrawn,omitempty"`
 	// Deleted follows the removal of earlier changes by a deletion.
 	Deleted *Deleted `json:"deleted,omitempty"`
 	// Purged is filled in on reading, and describes the catalogue, not this change: it is the sequence of the last
 	// purge, or 0. A view remembers the value, and starts again when it reads a different one (C35).
 	Purged uint64 `json:"purged,omitempty"`
+}
+
+// Trial is a sealed model version of a campaign. It replaces the version's earlier one.
+type Trial struct {
+	Space     string `json:"space"`
+	Campaign  string `json:"campaign"`
+	ModelLine string `json:"model_line"`
+	Version   string `json:"version"`
+	// Round is the round that it was trained on, or 0 if that is unknown. Parameters is a JSON object, or empty.
+	Round      int    `json:"round,omitempty"`
+	Parameters string `json:"parameters,omitempty"`
+	// IsOutranked says that another trial of the same round is better, or was chosen (C8).
+	IsOutranked bool `json:"outranked,omitempty"`
+}
+
+// Withdrawn records who has withdrawn some samples of a campaign, and why (C13).
+type Withdrawn struct {
+	Space    string            `json:"space"`
+	Campaign string            `json:"campaign"`
+	Author   string            `json:"author,omitempty"`
+	Reason   string            `json:"reason,omitempty"`
+	Samples  []WithdrawnSample `json:"samples"`
+}
+
+// WithdrawnSample is what remains of a withdrawn sample's row.
+type WithdrawnSample struct {
+	Name      Name   `json:"name"`
+	Digest    Digest `json:"digest"`
+	Generator string `json:"generator"`
 }
 
 // Deleted tells a view what to remove (C35). It holds up to three independent instructions, each of which applies if

@@ -27,6 +27,9 @@ type Address struct {
 	Length int64  `json:"length"`
 }
 
+// MaxListedLabel bounds the labels that SQL has.
+const MaxListedLabel = 1 << 10
+
 // SampleRow is one row of a samples part: the metadata of a sample that passed its gates.
 type SampleRow struct {
 	Campaign  string
@@ -47,6 +50,8 @@ type SampleRow struct {
 	Fingerprint []byte
 	// Judge is the gate machine that judged the sample; empty for the server.
 	Judge string
+	// Label is a generated sample's label.json, if that is valid and has at most [MaxListedLabel] bytes.
+	Label string
 	// Content is [ContentDigest] of an imported sample; zero for others.
 	Content Digest
 	// Example and Origin are set only for an imported sample: its name in the import, and whether it is real.

@@ -75,6 +75,8 @@ type Outcome struct {
 	Correction    bool
 	// Job identifies the process or push that posted the row, or is [UnknownJob].
 	Job string
+	// FinalEpoch is the epoch from which the server has derived the outcome, or nil.
+	FinalEpoch *float64
 }
 
 // UnknownJob is the job of a post that names none. Rows that were stored before there were jobs have none at all, and so
@@ -83,6 +85,9 @@ const UnknownJob = "unknown"
 
 // MaxLoss bounds a posted loss, so that 10^9 of them sum without overflow.
 const MaxLoss = 1e3
+
+// WorstMetric, with the sign of the worse direction, is stored for a metric that is infinite or NaN.
+const WorstMetric = 1e9
 
 // OutcomeColumn describes a built-in column, which outcomes have in every space in addition to the factor and
 // metric columns.
@@ -388,6 +393,13 @@ var OutcomeColumns = []OutcomeColumn{
 		Doc: "The ID of the process or push that posted the row, or unknown. " +
 			"A later job's rows of an example replace all its objects.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.Job) },
+	},
+	{
+		Name:     "final_epoch",
+		Type:     OutcomeNumber,
+		Optional: true,
+		Doc:      "The epoch from which the seal has taken the outcome; NULL if it was posted without an epoch.",
+		Get:      func(_ *Post, o *Outcome) OutcomeValue { return numberValue(o.FinalEpoch) },
 	},
 }
 

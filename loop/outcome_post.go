@@ -48,8 +48,9 @@ type Resolved struct {
 	Values []float64
 	// Withdrawn marks a withdrawn sample, whose scenario is unknown.
 	Withdrawn bool
-	// Place is the sample's place in its campaign or imported dataset.
-	Place Place
+	// Campaign has made the sample, or is its imported dataset. Place is the sample's place there.
+	Campaign string
+	Place    Place
 	// Ambiguous is set if several samples of the campaign share the digest. Factors in which they differ are
 	// Unknown; all other fields describe the first sample.
 	Ambiguous bool

@@ -97,6 +97,13 @@ type ModelRecord struct {
 	Overlapping  []string `json:"overlapping"`
 	// TrainedRounds has, by campaign, the latest round whose samples are in TrainedOn.
 	TrainedRounds map[string]int `json:"trained_rounds,omitempty"`
+	// The other fields describe the training. Parameters is a JSON object.
+	State      TrainingState `json:"state"`
+	StartedAt  *time.Time    `json:"started_at"`
+	HeardAt    *time.Time    `json:"heard_at"`
+	Parameters string        `json:"parameters"`
+	Tracker    string        `json:"tracker"`
+	Problem    string        `json:"problem"`
 }
 
 // PolicyRecord is a version of a policy, with its source document. Canary is its share as a canary, from 0 to 1.

@@ -9,7 +9,7 @@ SELECT
 	model_line,
 	model_version,
 	unnest(min({entry: entry, campaign: campaign, metric: metric, task: task, better: better, threshold: threshold}))
-FROM main.campaign_models
+FROM main._campaign_trials
 GROUP BY space, model_line, model_version
 
 -- name: of_models(lines, versions, names)

@@ -25,7 +25,7 @@ func (s *Source) Outcomes(m Model, task *string) string {
 // examinedColumns selects the columns of outcomes from the view examined, in which a factor that is named like one of
 // the view's own columns has a suffix.
 func (s *Source) examinedColumns() string {
-	viewColumns := []string{"campaign", "entry", "age", "made", "failed", "counts"}
+	viewColumns := []string{"campaign", "entry", "age", "made", "trained_round", "training_parameters", "failed", "counts"}
 	columns := "* EXCLUDE (" + sqlList(viewColumns) + ")"
 	for _, name := range viewColumns {
 		// The factor's column is NAME_n, with the first n that is not the name of another column of the space.

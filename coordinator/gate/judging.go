@@ -3,6 +3,7 @@ package gate
 import (
 	"cmp"
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"math"
@@ -153,7 +154,16 @@ func (dj *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int,
 
 	r.row.Scores = r.verdict.Scores
 	r.row.Fingerprint = s.fingerprint
+	label, _ := lists.First(members, func(m loop.Member) bool { return m.Ext == labelMember })
+	if isListable(label.Bytes) {
+		r.row.Label = string(label.Bytes)
+	}
 	return r
+}
+
+// isListable reports whether a label may go into SQL, where one invalid value would fail every query that reads them.
+func isListable(label []byte) bool {
+	return len(label) <= loop.MaxListedLabel && jsontext.Value(label).IsValid()
 }
 
 // deriveRow derives from the name of sample i all fields that the worker must not influence. It formats the sampler's

@@ -164,6 +164,9 @@ func (dj *deliveryJudge) verifyRow(i int, row *loop.SampleRow) error {
 	if want := dj.delivery.Samples[i].Digest; row.Digest != want {
 		return fmt.Errorf("its row has digest %s, not %s", row.Digest, want)
 	}
+	if row.Label != "" && !isListable([]byte(row.Label)) {
+		return errors.New("its row has a label that is too long, or is not JSON")
+	}
 	return dj.verifyIdentity(i, row, true)
 }
 

@@ -86,7 +86,8 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *decide.Poli
 	if deletions, _ := s.Deletions(); len(deletions) > 0 { // older evidence may count deleted rows (C35)
 		q.AtLeast = deletions[len(deletions)-1].Sequence
 	}
-	if c.TiltBy != "" && campaign.Round > 0 { // the view must have all of the last round's samples
+	q.AtLeast = max(q.AtLeast, s.LastRevoke(c.Name)) // outcomes on withdrawn samples are no evidence (C13)
+	if c.TiltBy != "" && campaign.Round > 0 {        // the view must have all of the last round's samples
 		q.TiltBy = c.TiltBy
 		q.AtLeast = s.Sequence()
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"hone/coordinator/state"
 	"hone/internal/evalset"
@@ -48,16 +47,12 @@ type orderedVersion struct {
 	isLate bool
 }
 
-// ordered returns the versions of a line that count, by the round that they were trained on, and then by sealing. It
-// omits the early epochs that a later one has followed.
+// ordered returns the versions of a line that count, by the round that they were trained on, and then by sealing.
 func (m *Models) ordered(s *state.State, line string) []orderedVersion {
 	sealed := m.inSealingOrder(s, line)
 	versions := make([]orderedVersion, 0, len(sealed))
 	latestRound := 0
-	for i, until := range state.UnfinishedUntil(sealed) {
-		if until == state.Superseded {
-			continue
-		}
+	for i := range sealed {
 		recorded := s.TrainedRounds(&sealed[i])[m.Campaign]
 		round := cmp.Or(recorded, latestRound)
 		isRepeat := recorded > 0 && recorded == latestRound
@@ -70,14 +65,29 @@ func (m *Models) ordered(s *state.State, line string) []orderedVersion {
 	return versions
 }
 
+// inSealingOrder leaves out the versions of other campaigns, outranked trials, and versions that have nothing to teach.
 func (m *Models) inSealingOrder(s *state.State, line string) []state.ModelVersion {
 	all, _ := s.ModelLine(line)
 	if !m.Known {
 		return all.Sealed
 	}
+	needsResults := s.NeedsResults(m.Campaign)
 	return slices.DeleteFunc(all.Sealed, func(v state.ModelVersion) bool {
-		_, counts := m.EvalSets[line+"@"+v.Version]
-		return !counts
+		return !m.has(line, v.Version) || v.OutrankedBy[m.Campaign] != "" || (needsResults && v.IsEmpty())
+	})
+}
+
+// has reports whether a sealed version belongs to the campaign.
+func (m *Models) has(line, version string) bool {
+	_, isListed := m.EvalSets[line+"@"+version]
+	return isListed || !m.Known
+}
+
+// lacksVersions reports whether a version was sealed since the lookup. It may be the best trial of the round.
+func (m *Models) lacksVersions(s *state.State) bool {
+	return m.Known && slices.ContainsFunc(s.LearnFrom(m.Campaign), func(from loop.LearnFrom) bool {
+		line, _ := s.ModelLine(from.ModelLine)
+		return len(line.Sealed) > m.SealedCounts[from.ModelLine]
 	})
 }
 
@@ -94,9 +104,9 @@ func (m *Models) EvalSetsFor(from *loop.LearnFrom, version string) []string {
 	return sets
 }
 
-// OtherCampaignHint returns a hint for a user waiting for a model if the newest version of a line belongs to another
-// campaign or space, and otherwise "".
-func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
+// NewestVersionHint returns a hint for a user waiting for a model if the newest version of a line is empty, or belongs
+// to another campaign or space. Otherwise it returns "".
+func (m *Models) NewestVersionHint(s *state.State, lines []string) string {
 	for _, name := range lines {
 		all, _ := s.ModelLine(name)
 		n := len(all.Sealed)
@@ -104,6 +114,9 @@ func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
 		// The lookup says nothing about a version that was sealed after it.
 		if m.Known && n > 0 && n <= m.SealedCounts[name] {
 			newest := name + "@" + all.Sealed[n-1].Version
+			if all.Sealed[n-1].IsEmpty() && s.NeedsResults(m.Campaign) {
+				return "; " + newest + " has no outcomes (to go on without any: hone model choose " + newest + ")"
+			}
 			if _, counts := m.EvalSets[newest]; !counts {
 				return "; " + newest +
 					" is in another space, or is another campaign's, by the evaluation set that it was evaluated on, or by its name"
@@ -184,21 +197,4 @@ func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, mode
 	}
 
 	return lines
-}
-
-// UnfinishedTraining returns a model version that is probably an early epoch, and the time until which a campaign waits
-// for the next. It returns "" if the campaign waits for no such training.
-func UnfinishedTraining(s *state.State, c *loop.Campaign, models *Models, now time.Time) (string, time.Time) {
-	if c.Advance == loop.AdvancePublished {
-		return "", time.Time{}
-	}
-	for _, source := range c.LearnFrom {
-		sealed := models.inSealingOrder(s, source.ModelLine)
-		if n := len(sealed); n > 0 {
-			if until := time.UnixMicro(state.UnfinishedUntil(sealed)[n-1]); now.Before(until) {
-				return source.ModelLine + "@" + sealed[n-1].Version, until
-			}
-		}
-	}
-	return "", time.Time{}
 }

@@ -107,7 +107,8 @@ func (p Planner) Next() space.Budget {
 	if factor := p.space.Factor(c.QuotaBy); factor >= 0 {
 		b.Deficits = p.deficits(len(p.space.Factors[factor].Levels))
 		// A gate's score steers how samples look, so the classes keep the shares that a make list would give them.
-		b.TargetQuotas = c.TiltBy != ""
+		b.StatedShares = c.QuotaShares == loop.SharesStated
+		b.TargetQuotas = c.TiltBy != "" || b.StatedShares
 	}
 	b.Revision = space.CurrentRevision
 	return b

@@ -226,19 +226,19 @@ func (c *Reconciler) towardsNextRound(s *state.State, step Step, models *Models,
 	if !hasNextRound(&campaign) {
 		return step
 	}
-	if models == nil {
+	if models == nil || models.lacksVersions(s) {
 		step.Action = FindModels
 		return step
 	}
 
 	// Wait until every model line has a version that was sealed, which means that its evaluation is complete, after the
-	// round was published.
+	// round was published. Then wait for the round's other trials.
 	if awaitsModel(s, c.name, &round) {
 		if len(Unsealed(s, &campaign, &round, models)) > 0 {
 			return step
 		}
-		if epoch, until := UnfinishedTraining(s, campaign.Campaign, models, now); epoch != "" {
-			step.Until = until
+		if awaited := TrialsAwaitedBy(s, &campaign, models, now); awaited.Any() {
+			step.Until = awaited.Until
 			return step
 		}
 	}

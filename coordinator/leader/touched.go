@@ -83,8 +83,16 @@ func (t *Touched) noteCommand(c *state.Command, event state.Event) {
 		for i := range c.Delete.Unjudged {
 			t.touch(c.Delete.Unjudged[i].Unit.Campaign, true)
 		}
-	case state.ModelSealed:
+	case state.ModelSealed, state.ModelChosen:
 		t.All = true
+	case state.Appended:
+		t.All = t.All || e.FillsModel
+	case state.TrainingReported:
+		t.All = t.All || e.HasFailed
+	case state.RoundVisited:
+		if c.VisitRound.HasLeft {
+			t.touch(c.VisitRound.Campaign, false)
+		}
 	case state.PolicyPut:
 		t.All = t.All || e.Created
 	case state.SpacePut: // a pending proposal may be outdated

@@ -75,6 +75,9 @@ func (l *auditLog) append(e AuditEntry) {
 
 // audit adds a change to the audit log. An author's changes displace only that author's own.
 func (s *State) audit(c *Command, index uint64, result Event) {
+	if c.isHeartbeat() {
+		return
+	}
 	entry := s.newAuditEntry(c, index, result)
 	sharedLimit := s.version < Claiming
 	s.auditLog.makeRoom(c.By.verifiedAuthor(), sharedLimit)
@@ -102,6 +105,9 @@ func (s *State) newAuditEntry(c *Command, index uint64, result Event) AuditEntry
 			v, _ := s.Dataset(name.Name, name.Version)
 			entry.Spaces = slices.Compact(append(entry.Spaces, s.SpaceOf(&v)))
 		}
+	}
+	if c.ReportTraining != nil {
+		entry.Spaces = []string{c.ReportTraining.Space}
 	}
 	return entry
 }

@@ -182,6 +182,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 
 		fastFingerprints: r.FastFingerprints,
 		expiredRounds:    r.ExpiredRounds,
+		visits:           r.Visits,
 	}
 
 	if r.Steered != nil {
@@ -398,6 +399,10 @@ func (b *builder) addChange(r *changeRecord) error {
 		}
 	case r.Assets != nil:
 		c.Assets = r.Assets
+	case r.Trial != nil:
+		c.Trial = r.Trial
+	case r.Withdrawn != nil:
+		c.Withdrawn = r.Withdrawn
 	case r.Void != nil:
 		if _, ok := b.s.Part(r.Void.Reference); !ok {
 			return fmt.Errorf("change %d voids rows of an unknown part", c.Sequence)

@@ -45,6 +45,8 @@ type campaign struct {
 	lastRevoke     uint64
 	deduplication  Deduplication
 	duplicateIndex DuplicateIndex
+	// visits are those of the jobs inside the latest round. The slice is replaced, never modified.
+	visits []Visit
 	// rounds has round n at index n-1.
 	rounds []*round
 	// proposals holds every proposal made; only the last can be pending.
@@ -199,6 +201,13 @@ func (c *campaign) userRequested() loop.Extent {
 		}
 	}
 	return extent
+}
+
+// HasFixedEvaluation reports whether a campaign has a fixed evaluation set, which may not be published yet.
+func (s *State) HasFixedEvaluation(campaign string) bool {
+	c := s.campaigns[campaign]
+	fixed := s.campaigns[loop.FixedCampaign(campaign)]
+	return c != nil && c.spec.FixedEvaluation > 0 && fixed != nil && !fixed.deleted
 }
 
 // LearnFrom returns the model lines that a campaign learns from. The slice is shared and must not be modified.
@@ -404,9 +413,8 @@ func (s *State) claimLearningInputs(c *loop.Campaign) {
 
 // CampaignLearningFrom returns the oldest campaign that learns from a model line, or "".
 func (s *State) CampaignLearningFrom(line string) (first string) {
-	namesLine := func(l loop.LearnFrom) bool { return l.ModelLine == line }
 	for name, c := range s.campaigns {
-		if c.deleted || !slices.ContainsFunc(c.spec.LearnFrom, namesLine) {
+		if c.entryFor(line) == nil {
 			continue
 		}
 

@@ -62,6 +62,9 @@ type Command struct {
 	AdoptSpace        *AdoptSpace        `cbor:"32,keyasint,omitempty"`
 	RetireDataset     *RetireDataset     `cbor:"33,keyasint,omitempty"`
 	NoteTraining      *NoteTraining      `cbor:"34,keyasint,omitempty"`
+	ReportTraining    *ReportTraining    `cbor:"101,keyasint,omitempty"`
+	VisitRound        *VisitRound        `cbor:"102,keyasint,omitempty"`
+	ChooseModel       *ChooseModel       `cbor:"103,keyasint,omitempty"`
 	RegisterClasses   *RegisterClasses   `cbor:"35,keyasint,omitempty"`
 	SetBudget         *SetBudget         `cbor:"65,keyasint,omitempty"`
 	PutWebhook        *PutWebhook        `cbor:"66,keyasint,omitempty"`
@@ -450,6 +453,10 @@ type SealModel struct {
 	Rows    uint64 `cbor:"3,keyasint"`
 	// Partial lists the evaluation sets for which only some examples have outcomes, as counted by the proposer.
 	Partial []PartialSet `cbor:"4,keyasint,omitempty"`
+	// DerivedRows are those of the Rows that the proposer has taken from the version's epochs.
+	DerivedRows uint64 `cbor:"5,keyasint,omitempty"`
+	// Rankings are the results of the proposer's comparisons with [State.Rivals].
+	Rankings []Ranking `cbor:"6,keyasint,omitempty"`
 }
 
 // PartialSet is an evaluation set on which a model version was only partly evaluated: on Examples out of Of.

@@ -137,6 +137,19 @@ func (s *State) Parts(kind loop.PartKind, space string) (all []loop.Added) {
 	return all
 }
 
+// SpacesWithParts returns the sorted names of the spaces that have rows of any kind.
+func (s *State) SpacesWithParts() []string {
+	spaces := map[string]bool{}
+	for chunk := range s.changes.slicesFrom(0) {
+		for i := range chunk {
+			if part := partOf(&chunk[i]); part != nil {
+				spaces[part.Space] = true
+			}
+		}
+	}
+	return lists.SortedKeys(spaces)
+}
+
 // partsOf returns the changes that added the parts of a kind and space, in the order in which their rows arrived.
 func (s *State) partsOf(kind loop.PartKind, space string) (all []*loop.Change) {
 	for chunk := range s.changes.slicesFrom(0) {

@@ -439,6 +439,8 @@ func (s *State) unseal(m ModelName) {
 	if s.version >= CorrectingResults {
 		v.FirstSealedAt = cmp.Or(v.FirstSealedAt, v.At)
 	}
+	s.forgetRanks(m)
+	v.IsChosen = false
 	v.Sealed = false
 	v.At = 0
 	v.Sequence = 0

@@ -217,7 +217,9 @@ func (s *State) removeCampaign(name string) {
 		if ofCampaign && change.Round.EvidenceKey != "" {
 			s.releaseKey(change.Round.EvidenceKey)
 		}
-		return ofCampaign
+		isTrial := change.Trial != nil && change.Trial.Campaign == name
+		isWithdrawal := change.Withdrawn != nil && change.Withdrawn.Campaign == name
+		return ofCampaign || isTrial || isWithdrawal
 	})
 
 	c.rounds = nil

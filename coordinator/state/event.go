@@ -227,6 +227,8 @@ type Halted struct{ Campaign, Reason string }
 type Appended struct {
 	// Posts has one entry per post of the command.
 	Posts []PostResult
+	// FillsModel is set if a sealed version has got its first outcomes, so that it may open a round.
+	FillsModel bool
 }
 
 // PostResult is the result of one post.
@@ -264,6 +266,21 @@ type OutcomesVoided struct {
 type RankFinished struct {
 	// Finished lists the job's finished ranks in ascending order.
 	Finished []Rank
+}
+
+// TrainingReported is the result of ReportTraining.
+type TrainingReported struct {
+	// HasFailed is set if the training's round need no longer wait for it.
+	HasFailed bool
+}
+
+// RoundVisited is the result of VisitRound.
+type RoundVisited struct{}
+
+// ModelChosen is the result of ChooseModel.
+type ModelChosen struct {
+	// Rounds has, by campaign, the round whose model the version is.
+	Rounds map[string]int
 }
 
 // TrainingNoted is the result of NoteTraining.
@@ -361,6 +378,9 @@ func (Appended) event()            {}
 func (ModelSealed) event()         {}
 func (OutcomesVoided) event()      {}
 func (RankFinished) event()        {}
+func (TrainingReported) event()    {}
+func (RoundVisited) event()        {}
+func (ModelChosen) event()         {}
 func (TrainingNoted) event()       {}
 func (Published) event()           {}
 func (RoundProposed) event()       {}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -119,7 +120,7 @@ func (s *State) hideVersions(name string) {
 // trimVersion removes the rows and datasets of hidden spaces from a copy of a model version. It returns false if the
 // version concerns only such spaces.
 func (s *State) trimVersion(v *ModelVersion) bool {
-	concernsNoSpace := len(v.Posted)+len(v.TrainedOn) == 0
+	concernsNoSpace := len(v.Posted)+len(v.TrainedOn) == 0 && v.Training == nil
 	hiddenRows := func(p SpaceRows) bool { return s.Hides(SpaceKind, p.Space) }
 
 	// The partial state already lacks the datasets and deletions of hidden spaces. So a dataset version that it has
@@ -143,7 +144,14 @@ func (s *State) trimVersion(v *ModelVersion) bool {
 		return hiddenDataset(DatasetName{name, version})
 	})
 
-	concernsVisibleSpace := len(v.Posted)+len(v.TrainedOn) > 0
+	// A training's parameters belong to all its spaces.
+	if t := v.Training; t != nil && (s.hidesAny(t.Spaces) || slices.ContainsFunc(t.Datasets, hiddenDataset)) {
+		v.Training = nil
+	}
+	v.OutrankedBy = maps.Clone(v.OutrankedBy)
+	maps.DeleteFunc(v.OutrankedBy, func(campaign, _ string) bool { return s.Hides(CampaignKind, campaign) })
+
+	concernsVisibleSpace := len(v.Posted)+len(v.TrainedOn) > 0 || v.Training != nil
 	hasRowsLeft := v.Rows+v.Scores > 0 // includes rows from before TracingSpaces, whose space is unknown
 	return concernsNoSpace || concernsVisibleSpace || hasRowsLeft
 }
@@ -176,6 +184,15 @@ func (s *State) sealModel(c *SealModel) Event {
 	}
 
 	mutable := s.mutableVersion(c.Line, c.Version)
+	for _, r := range c.Rankings {
+		s.rank(r.Campaign, c.Line, r.Loser, r.Winner)
+	}
+	if mutable.Training != nil {
+		training := *mutable.Training
+		training.DerivedRows = c.DerivedRows
+		mutable.Training = &training
+	}
+	s.listTrials(c.Line, mutable)
 	mutable.Sealed = true
 	mutable.At = s.logTime
 	mutable.Sequence = s.Sequence()
@@ -231,6 +248,9 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 	mutable.TrainedOn = all
 	mutable.PlannedSeeds = plannedSeeds
 	mutable.Overlapping = overlapping
+	if mutable.Sealed {
+		s.listTrials(c.Line, mutable)
+	}
 	return TrainingNoted{}
 }
 

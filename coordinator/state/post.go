@@ -22,7 +22,7 @@ func (s *State) appendPart(c *Append) Event {
 	space := c.Posts[0].Post.Space
 	results := make([]PostResult, len(c.Posts))
 	sequence := s.Sequence() + 1 // of the part's change, if one is added
-	anyAccepted := false
+	var anyAccepted, fillsModel bool
 	var void []uint32
 	for i := range c.Posts {
 		p := &c.Posts[i]
@@ -45,7 +45,11 @@ func (s *State) appendPart(c *Append) Event {
 
 		if c.Corrected {
 			s.mutableVersion(p.Post.ModelLine, p.Post.Version).LateSequence = sequence
-		} else if !c.Observed && !c.OfEpochs {
+		} else if c.OfEpochs {
+			s.hearEpochs(&p.Post)
+		} else if !c.Observed {
+			before, _ := s.Model(p.Post.ModelLine, p.Post.Version)
+			fillsModel = fillsModel || (before.Sealed && before.IsEmpty())
 			s.countRows(ModelName{p.Post.ModelLine, p.Post.Version}, space, c.Scored, int64(p.Rows))
 			s.countLateRows(ModelName{p.Post.ModelLine, p.Post.Version}, int64(p.Rows), sequence)
 		}
@@ -54,7 +58,7 @@ func (s *State) appendPart(c *Append) Event {
 	if anyAccepted {
 		s.addChange(loop.Change{Part: newPart(c.Kind(), space, c.Part, void)})
 	}
-	return Appended{Posts: results}
+	return Appended{Posts: results, FillsModel: fillsModel}
 }
 
 // Kind returns the kind of the command's part.

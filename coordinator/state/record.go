@@ -80,8 +80,9 @@ type campaignRecord struct {
 	From           *DatasetName     `cbor:"15,keyasint,omitempty"`
 	DuplicateIndex *DuplicateIndex  `cbor:"16,keyasint,omitempty"`
 
-	FastFingerprints bool `cbor:"23,keyasint,omitempty"`
-	ExpiredRounds    int  `cbor:"24,keyasint,omitempty"`
+	FastFingerprints bool    `cbor:"23,keyasint,omitempty"`
+	ExpiredRounds    int     `cbor:"24,keyasint,omitempty"`
+	Visits           []Visit `cbor:"25,keyasint,omitempty"`
 }
 
 // metersRecord is a campaign's total usage and the per-connection readings that are still kept.
@@ -159,7 +160,9 @@ type changeRecord struct {
 	// Deleted is stored as it is.
 	Deleted *loop.Deleted `cbor:"60,keyasint,omitempty"`
 	// Assets is set for an import or a withdrawal of assets.
-	Assets *loop.AssetChange `cbor:"70,keyasint,omitempty"`
+	Assets    *loop.AssetChange `cbor:"70,keyasint,omitempty"`
+	Trial     *loop.Trial       `cbor:"71,keyasint,omitempty"`
+	Withdrawn *loop.Withdrawn   `cbor:"72,keyasint,omitempty"`
 }
 
 type partRecord struct {

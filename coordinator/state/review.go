@@ -152,6 +152,7 @@ func (s *State) recordReviews(c *RecordReviews) Event {
 
 	event := ReviewsRecorded{Campaign: c.Campaign, Recorded: len(fresh)}
 	revoke := Revoke{Author: c.Author, Reason: c.Reason, Revise: true}
+	withdrawn := &loop.Withdrawn{Campaign: c.Campaign, Author: c.Author, Reason: c.Reason}
 	for i := range fresh {
 		sample := &fresh[i].Sample
 		if fresh[i].Withdrew() {
@@ -162,6 +163,8 @@ func (s *State) recordReviews(c *RecordReviews) Event {
 				Row:        sample.Row,
 				Provenance: sample.Provenance,
 			})
+			withdrawn.Samples = append(withdrawn.Samples,
+				loop.WithdrawnSample{Name: sample.Name, Digest: sample.Digest, Generator: sample.Provenance.Generator})
 		}
 
 		// Do not store the row's position: compaction changes it.
@@ -176,6 +179,7 @@ func (s *State) recordReviews(c *RecordReviews) Event {
 		if !ok {
 			return result
 		}
+		s.listWithdrawn(withdrawn)
 	}
 
 	if len(fresh) > 0 {

@@ -260,6 +260,7 @@ func (e *emitter) campaign(c *campaign) {
 
 		FastFingerprints: c.fastFingerprints,
 		ExpiredRounds:    c.expiredRounds,
+		Visits:           c.visits,
 	}
 	if c.steered != (Steered{}) {
 		r.Steered = &c.steered
@@ -316,7 +317,7 @@ func (e *emitter) component(comp *component) {
 func (e *emitter) changes(changes []loop.Change) {
 	records := make([]changeRecord, len(changes))
 	for i, c := range changes {
-		r := changeRecord{At: c.At, Deleted: c.Deleted, Assets: c.Assets}
+		r := changeRecord{At: c.At, Deleted: c.Deleted, Assets: c.Assets, Trial: c.Trial, Withdrawn: c.Withdrawn}
 		if c.Sequence != e.sequence+1 {
 			r.Sequence = c.Sequence
 		}

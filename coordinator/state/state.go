@@ -239,6 +239,12 @@ func (s *State) apply(c *Command) Event {
 		return s.finishRank(c.FinishRank)
 	case c.NoteTraining != nil:
 		return s.noteTraining(c.NoteTraining)
+	case c.ReportTraining != nil:
+		return s.reportTraining(c.ReportTraining)
+	case c.VisitRound != nil:
+		return s.visitRound(c.VisitRound)
+	case c.ChooseModel != nil:
+		return s.chooseModel(c.ChooseModel)
 	case c.TrackDeletion != nil:
 		return s.trackDeletion(c.TrackDeletion)
 	default:
@@ -327,6 +333,7 @@ var checkable = []string{
 	"SetBudget", "PutWebhook", "MuteAlert", "Import", "ProposeRound", "RuleProposal",
 	"CreateTokens", "EndTokens", "AssignOwner", "RegisterNode",
 	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels", "PutExperiment", "ChangeLoop",
+	"ReportTraining", "VisitRound", "ChooseModel",
 }
 
 // checksPassed is the panic that ends a [State.Check]. A panic lets Check share the code of Apply, without a dry-run

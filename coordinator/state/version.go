@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"hone/loop"
 )
 
 // The encoding versions of log entries and snapshots (C25). Each constant names a feature, and is the version that
@@ -72,6 +74,12 @@ const (
 	ExpiringAwaited = 14
 	// WithdrawingLabels adds RecordLabels.Withdrawn and Label.Withdrawn.
 	WithdrawingLabels = 14
+	// RecordingTrainings adds the records of trainings, the visits of rounds, and the ranking of trials.
+	RecordingTrainings = 14
+	// ListingWithdrawals adds the withdrawn samples to the catalogue.
+	ListingWithdrawals = 14
+	// FixingShares adds the keys quota_shares and fixed_evaluation of a campaign.
+	FixingShares = 14
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -119,9 +127,19 @@ func (c *Command) RequiredVersion() int {
 		return PrivateRealData
 	case c.RecordLabels != nil && len(c.RecordLabels.Withdrawn) > 0:
 		return WithdrawingLabels
+	case c.ReportTraining != nil, c.VisitRound != nil, c.ChooseModel != nil,
+		c.SealModel != nil && (c.SealModel.DerivedRows > 0 || len(c.SealModel.Rankings) > 0),
+		c.CreateCampaign != nil && slices.ContainsFunc(c.CreateCampaign.Campaign.LearnFrom, loop.LearnFrom.ExpectsTrials):
+		return RecordingTrainings
+	case c.CreateCampaign != nil && (c.CreateCampaign.Campaign.QuotaShares != "" || c.CreateCampaign.Campaign.FixedEvaluation > 0),
+		c.OpenRound != nil && c.OpenRound.hasStatedShares(),
+		c.ProposeRound != nil && c.ProposeRound.Open.hasStatedShares():
+		return FixingShares
 	}
 	return MinimumVersion
 }
+
+func (o *OpenRound) hasStatedShares() bool { return o.Budget != nil && o.Budget.StatedShares }
 
 // requiredVersion returns the oldest encoding version that supports all commands of the entry, so that the nodes of the
 // previous release can read it whenever possible.

@@ -261,6 +261,12 @@ type ModelVersion struct {
 	// FirstSealedAt is the time of the version's first seal if it has been unsealed since, and otherwise 0. It was added
 	// in encoding version CorrectingResults.
 	FirstSealedAt int64 `cbor:"16,keyasint,omitempty"`
+	// Training is nil unless a job has reported the version or posted epochs. OutrankedBy has, by campaign, the better
+	// trial of the same round; the map is shared and must not be modified. IsChosen is set by [ChooseModel]. All three
+	// were added in encoding version RecordingTrainings.
+	Training    *TrainingRecord   `cbor:"17,keyasint,omitempty"`
+	OutrankedBy map[string]string `cbor:"18,keyasint,omitempty"`
+	IsChosen    bool              `cbor:"19,keyasint,omitempty"`
 }
 
 // SpaceRows counts a model version's outcomes, or its scores, in one space.

@@ -51,11 +51,14 @@ func (s *State) recordWithdrawals(c *Revoke, revoked []RevokedSample) {
 		digests[c.Samples[i]] = digest
 	}
 
+	listed := map[string][]loop.WithdrawnSample{}
 	for _, sample := range revoked {
 		digest, known := digests[sample]
 		if !known {
 			continue
 		}
+		listed[sample.Campaign] = append(listed[sample.Campaign],
+			loop.WithdrawnSample{Name: sample.Name, Digest: digest, Generator: sample.Provenance.Generator})
 
 		review := &s.mutableCampaign(sample.Campaign).review
 		if len(review.withdrawals) >= MaxWithdrawals {
@@ -70,4 +73,24 @@ func (s *State) recordWithdrawals(c *Revoke, revoked []RevokedSample) {
 			At:         s.logTime,
 		})
 	}
+
+	for _, campaign := range lists.SortedKeys(listed) {
+		s.listWithdrawn(&loop.Withdrawn{Campaign: campaign, Author: c.Author, Reason: c.Reason, Samples: listed[campaign]})
+	}
+}
+
+// listWithdrawn tells the views of withdrawn samples, whose outcomes are then no evidence.
+func (s *State) listWithdrawn(w *loop.Withdrawn) {
+	if s.version >= ListingWithdrawals {
+		w.Space = s.campaigns[w.Campaign].spec.Space
+		s.mutableCampaign(w.Campaign).lastRevoke = s.addChange(loop.Change{Withdrawn: w})
+	}
+}
+
+// LastRevoke returns the sequence at which a committed sample of a campaign was last taken back, or 0.
+func (s *State) LastRevoke(campaign string) uint64 {
+	if c := s.campaigns[campaign]; c != nil {
+		return c.lastRevoke
+	}
+	return 0
 }

@@ -29,6 +29,7 @@ const (
 	gatesColumn       = "_gates"
 	contentColumn     = "_content"
 	fingerprintColumn = "_fingerprint"
+	labelColumn       = "_label"
 )
 
 // sampleFields returns the columns of generated or imported samples. With hasGatesOrContent, generated samples have a
@@ -167,8 +168,8 @@ func (c *columns) posted(declared []loop.OutcomeColumn, post *loop.Post, outcome
 // WriteSamples stores a part of committed samples, in the order given. Columns: digest (text), campaign, round,
 // component, domain, index, attempt, seed (unsigned), importance_weight, worker, generator, millis, pack, offset,
 // length, scores (a JSON object, or null), example and origin for imported samples, _gates or _content and _fingerprint
-// if any row has them, _assets if the space has any, then the factors. Either all samples of a part are imported or
-// none is.
+// if any row has them, _assets if the space has any, then the factors, and _label and _judge if any row has them.
+// Either all samples of a part are imported or none is.
 func (l *Lake) WriteSamples(
 	ctx context.Context, epoch uint64, space *loop.Space, rows []loop.SampleRow,
 ) (loop.Object, error) {
@@ -184,8 +185,10 @@ func (l *Lake) WriteSamples(
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
 	}
 
-	judgeOf := func(i int) string { return rows[i].Judge }
-	object, err := l.writeJudged(ctx, epoch, fields, len(rows), judgeOf, func(i int, c *columns) error {
+	object, err := l.writeWithTexts(ctx, epoch, fields, len(rows), []optionalText{
+		{labelColumn, func(i int) string { return rows[i].Label }},
+		{judgeColumn, func(i int) string { return rows[i].Judge }},
+	}, func(i int, c *columns) error {
 		r := &rows[i]
 		if err := checkName(r.Name); err != nil {
 			return err
@@ -277,28 +280,33 @@ func (c *columns) assets(slots []space.AssetSlot) {
 // judgeColumn names the gate machine of each sample or verdict. It is the last column, and only in parts that need it.
 const judgeColumn = "_judge"
 
-// writeJudged is writePart for rows that a gate machine may have judged. judge returns the machine of a row, or "".
-// If any row has one, judgeColumn is appended to the columns that row writes.
-func (l *Lake) writeJudged(
-	ctx context.Context, epoch uint64, fields []field, rows int, judge func(int) string, row func(int, *columns) error,
+// optionalText is a column that a part has only if the value of some row is not empty.
+type optionalText struct {
+	name  string
+	value func(row int) string
+}
+
+// writeWithTexts is writePart, but appends optional columns to those that row writes.
+func (l *Lake) writeWithTexts(
+	ctx context.Context, epoch uint64, fields []field, rows int, texts []optionalText, row func(int, *columns) error,
 ) (loop.Object, error) {
-	hasJudge := false
-	for i := range rows {
-		hasJudge = hasJudge || judge(i) != ""
+	texts = lists.Filter(texts, func(t optionalText) bool {
+		return slices.ContainsFunc(lists.Indices(rows), func(i int) bool { return t.value(i) != "" })
+	})
+	for _, t := range texts {
+		fields = append(fields, orNull(text(t.name)))
 	}
 
-	if !hasJudge {
-		return l.writePart(ctx, epoch, fields, rows, row)
-	}
-
-	return l.writePart(ctx, epoch, append(fields, orNull(text(judgeColumn))), rows, func(i int, c *columns) error {
+	return l.writePart(ctx, epoch, fields, rows, func(i int, c *columns) error {
 		if err := row(i, c); err != nil {
 			return err
 		}
-		if name := judge(i); name != "" {
-			c.text(name)
-		} else {
-			c.null()
+		for _, t := range texts {
+			if value := t.value(i); value != "" {
+				c.text(value)
+			} else {
+				c.null()
+			}
 		}
 		return nil
 	})
@@ -316,8 +324,8 @@ func (l *Lake) WriteVerdicts(
 		return loop.Object{}, fmt.Errorf("lake: write verdicts: %w", err)
 	}
 
-	judgeOf := func(i int) string { return rows[i].Judge }
-	object, err := l.writeJudged(ctx, epoch, fields, len(rows), judgeOf, func(i int, c *columns) error {
+	judges := []optionalText{{judgeColumn, func(i int) string { return rows[i].Judge }}}
+	object, err := l.writeWithTexts(ctx, epoch, fields, len(rows), judges, func(i int, c *columns) error {
 		r := &rows[i]
 		if err := checkName(r.Name); err != nil {
 			return err

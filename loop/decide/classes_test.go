@@ -225,7 +225,7 @@ func TestAProtectedClassKeepsItsShareBesideAWeakOne(t *testing.T) {
 	r := c.decide(t)
 
 	checkAtLeast(t, "extra share", weakClassShare(r), .1)
-	checkNear(t, "protected share", drawnShare(t, c.space, r, "part", "l3"), .24, .002)
+	checkAtLeast(t, "protected share", drawnShare(t, c.space, r, "part", "l3"), .24)
 }
 
 func TestAWeakClassOfADerivedLabelGetsAllItsScenarios(t *testing.T) {

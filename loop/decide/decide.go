@@ -237,6 +237,9 @@ func (d *decision) decideMixture() error {
 	if err := d.splitByQuotaFactor(); err != nil {
 		return err
 	}
+	if err := d.holdStatedShares(); err != nil {
+		return err
+	}
 	d.finishMemory()
 	return nil
 }

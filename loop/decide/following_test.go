@@ -94,7 +94,7 @@ func TestAFollowedTargetKeepsZeroSharesPinsHoldsAndProtections(t *testing.T) {
 	r, target := decideObserved(t, s, b)
 
 	checkNear(t, "fixed levels", drawnShare(t, s, r, "zero", "1", "pinned", "1", "held", "1"), 1, 1e-9)
-	checkNear(t, "protected samples", drawnShare(t, s, r, "protected", "1"), .4, .01)
+	checkBetween(t, "protected samples", drawnShare(t, s, r, "protected", "1"), .4, .5)
 	checkNear(t, "target of the held factor", target[2][0], 1, .001)
 	checkContains(t, strings.Join(r.Notes, " "), "Deployment shows zero=0, which the space excludes")
 }

@@ -410,6 +410,9 @@ func checkTrustRegion(t rapid.TB, s *space.Space, p *Policy, previous, r *space.
 	if previous == nil || isExempt(previous) || isExempt(r) {
 		return
 	}
+	if len(s.Protected) > 0 && trainingSamples(previous) != trainingSamples(r) { // the guarantee depends on the size
+		return
+	}
 	kl := enumeratedDivergence(t, s, r, previous)
 	checkNear(t, "recorded divergence", r.KL, kl, .01+.02*kl)
 	checkAtMost(t, "divergence by enumeration", kl, 1.02*p.Shares.TrustRegion+.01)
@@ -472,4 +475,8 @@ func checkDensity(t rapid.TB, s *space.Space, r *space.Round) {
 	for i, level := range levels {
 		checkNear(t, "requested share of "+s.Describe(level), requested[i]/space.Whole, masses[i], 1e-4)
 	}
+}
+
+func trainingSamples(r *space.Round) uint64 {
+	return lists.SumOf(r.Components, func(c space.Component) uint64 { return c.Quota })
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"math"
 	"slices"
 
 	"hone/internal/invalid"
@@ -15,9 +16,11 @@ import (
 // protection enforces the user's constraints on training mixtures: the space's protected slices, and the
 // policy's pins and bans. The zero value enforces nothing.
 //
-// A protected slice has a minimum share of the mixture. The base and the parts inside the slice count towards that
-// share, and the slice's own part makes up only the deficit. A pin fixes the share of a slice's own part, and a ban
-// sets it to 0 (see pins.go). Methods take a mixture as its parts and a parallel list of shares; part 0 is the base.
+// A protected slice has a minimum share of the mixture. The parts inside the slice count towards that share, and so
+// does what the base is certain to draw there. The slice's own part makes up the deficit. A pin fixes the share of a
+// slice's own part, and a ban sets it to 0 (see pins.go).
+//
+// Methods take a mixture as its parts and a parallel list of shares; part 0 is the base.
 type protection struct {
 	space  *space.Space
 	slices []protectedSlice
@@ -30,10 +33,18 @@ type protection struct {
 	narrowFirst []int
 }
 
-// protectedSlice is a protected slice with its probability in the tilted base, and in deployment.
+// protectedSlice is a protected slice with the share of the base's samples that are certain to lie in it, and its
+// probability in deployment.
 type protectedSlice struct {
 	space.Protected
 	baseMass, prevalence float64
+}
+
+// certainShare returns the share of some draws that a slice with the given mass gets in all but one of 10^9 rounds, by
+// the Chernoff bound. It is 0 for few draws, and approaches the mass for many.
+func certainShare(mass, draws float64) float64 {
+	const logRounds = 21
+	return max(0, mass-math.Sqrt(2*mass*logRounds/max(1, draws)))
 }
 
 // setConstraintsAndTilt sets d.protected, and fits the tilt. They depend on each other: the tilt must obey the pins and
@@ -76,7 +87,10 @@ func (d *decision) setConstraintsAndTilt() error {
 		if err != nil {
 			return err
 		}
-		if TakesSubmissions(d.policy) { // the job need not choose any scenario of the slice
+		baseMass = certainShare(baseMass, g.minBase*float64(d.budget.Train)/float64(max(1, d.round.Block)))
+
+		// A job need not choose any scenario of the slice. Sticky values are drawn rarely, and stated shares rescale the base.
+		if TakesSubmissions(d.policy) || space.HasStickyFactor(d.space) || d.budget.StatedShares {
 			baseMass = 0
 		}
 		prevalence, err := d.feasibility.Mass(d.round.Target, p.Slice)
@@ -283,6 +297,28 @@ func (g *protection) pinnedIn(slice space.Slice) (total float64) {
 // the parts that list what they draw (coverage and replay) do.
 func (g *protection) hasFixedShare(part *mixturePart) bool {
 	return len(part.rows) > 0 || g.pin(part.cell.Slice) != nil
+}
+
+// guaranteeProtected moves samples from the base, which is the first component, where rounding has left a protected
+// slice short of its share.
+func (d *decision) guaranteeProtected(components []space.Component) {
+	base := &components[0]
+	for _, i := range d.protected.narrowFirst {
+		p := &d.protected.slices[i]
+		isInside := func(c *space.Component) bool { return len(c.Cover) == 0 && c.Slice.Within(p.Slice) }
+		receiver := lists.Find(components[1:], isInside)
+		if receiver == nil {
+			continue
+		}
+
+		inside := lists.SumOf(lists.Filter(components[1:], func(c space.Component) bool { return isInside(&c) }), quotaOf)
+		wanted := p.Share*float64(d.budget.Train) - 1e-6 // a product such as 0.07·100 is slightly too large
+		for base.Quota > 1 && float64(inside)+p.baseMass*float64(base.Quota) < wanted {
+			base.Quota--
+			receiver.Quota++
+			inside++
+		}
+	}
 }
 
 // notes returns a note for each protected slice that needs no component of its own.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
@@ -33,7 +34,7 @@ func bareHandShare(r *space.Round) float64 {
 }
 
 // I9.
-func TestAProtectedSliceGetsExactlyWhatTheBaseLacksOfItsShare(t *testing.T) {
+func TestAProtectedSliceGetsWhatTheBaseMayLackOfItsShare(t *testing.T) {
 	for _, c := range []protectionCase{
 		{StrategyHone, .2},
 		{StrategyHone, .6},
@@ -45,7 +46,7 @@ func TestAProtectedSliceGetsExactlyWhatTheBaseLacksOfItsShare(t *testing.T) {
 			r := c.decide(t)
 
 			own := mustHaveComponent(t, r, bareHand())
-			checkNear(t, "share of the slice", bareHandShare(r), c.share, 1e-8)
+			checkBetween(t, "expected share of the slice", bareHandShare(r), c.share, c.share+.06)
 			checkRoundedQuota(t, own.Quota, 10_000*fraction(own.Share))
 			checkContains(t, own.Reason.Sentence,
 				"hand=bare is protected (a hand must be seen before the press closes): whatever the evidence says")
@@ -236,4 +237,21 @@ func darkBareHandFails(failures int64) *evidence.Evidence {
 		}
 	}
 	return sortedEvidence(lines...)
+}
+
+// I9.
+func TestEveryRoundHasTheProtectedShareOfItsSamples(t *testing.T) {
+	s := protectedPressSpace(.08)
+	for _, size := range []uint64{13, 100, 1000} {
+		for seed := range uint64(20) {
+			r := mustDecideWithSeed(t, s, newPolicy(), nil, darkGearFails(), newBudget(1, size), seed)
+
+			sampler := newSampler(t, s, r)
+			bareHands := 0
+			for _, c := range r.Components {
+				bareHands += lists.Count(firstScenarios(t, sampler, c, c.Quota), func(x space.Scenario) bool { return x.Codes[0] == 1 })
+			}
+			checkAtLeast(t, fmt.Sprint("bare hands among ", size), float64(bareHands), .08*float64(size))
+		}
+	}
 }

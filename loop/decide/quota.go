@@ -32,6 +32,7 @@ func (d *decision) addTrainingComponents(mixture []mixturePart) {
 	}
 
 	d.allocateTraining(d.round.Components)
+	d.guaranteeProtected(d.round.Components)
 	for i := range mixture {
 		c := &d.round.Components[i]
 		d.recordSignal(c, mixture[i].signal)

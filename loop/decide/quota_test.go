@@ -140,3 +140,33 @@ func TestQuotaBySplitsARunOfLevelsIntoExactlyThoseLevels(t *testing.T) {
 	checkEqual(t, "samples", lists.Sum(quotas), 31)
 	checkAtMost(t, "difference between quotas", float64(slices.Max(quotas)-slices.Min(quotas)), 1)
 }
+
+// C6: the gears fail. The weights must still undo the steering.
+func TestStatedSharesHoldTheClassesAndSteerWithinThem(t *testing.T) {
+	s := pressSpace()
+	light, part := s.Factor("light"), s.Factor("part")
+	b := newBudget(1, 10_000)
+	b.QuotaBy = "part"
+	b.StatedShares = true
+	b.TargetQuotas = true
+
+	r := mustDecide(t, s, newPolicy(), nil, darkGearFails(), b)
+
+	sampler := newSampler(t, s, r)
+	var gears, darkGears, weightOfGears, weightOfDarkGears float64
+	for _, c := range r.Components {
+		for _, x := range firstScenarios(t, sampler, c, c.Quota) {
+			isGear := float64(lists.OneIf(x.Codes[part] == 1))
+			isDark := float64(lists.OneIf(x.Codes[light] == 0))
+			weight := sampler.ScenarioWeight(c.Domain, c.Number, x)
+			gears += isGear
+			darkGears += isGear * isDark
+			weightOfGears += isGear * weight
+			weightOfDarkGears += isGear * isDark * weight
+		}
+	}
+	checkNear(t, "gears", gears, 5000, 1)
+	checkAtLeast(t, "dark gears", darkGears, 1500)
+	checkNear(t, "weight of the gears", weightOfGears, 5000, 100)
+	checkNear(t, "weight of the dark gears", weightOfDarkGears, 1000, 50)
+}

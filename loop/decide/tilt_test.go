@@ -307,7 +307,7 @@ func TestAProtectedSliceKeepsItsShareAlthoughItScoresLow(t *testing.T) {
 	r := mustDecide(t, s, newPolicy(), nil, glyphScores(t, prefersSharp), newCampaignBudget(nil))
 
 	mustBeTilted(t, r)
-	checkNear(t, "share of the protected slice", drawnShare(t, s, r, "blur", "2"), .3, .005)
+	checkBetween(t, "share of the protected slice", drawnShare(t, s, r, "blur", "2"), .3, .35)
 }
 
 // The pinned slice needs the level that the scores lower, so each step makes more of its draws violate the constraint.

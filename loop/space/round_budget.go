@@ -58,6 +58,8 @@ type Budget struct {
 	Deficits []float64 `json:"deficits,omitempty"`
 	// TargetQuotas exempts QuotaBy from the floor of strategy hone, so that its levels have their target shares.
 	TargetQuotas bool `json:"target_quotas,omitempty"`
+	// StatedShares keeps the levels of QuotaBy at their target shares, so that boosts steer only within each level.
+	StatedShares bool `json:"stated_shares,omitempty"`
 	// KroneckerStart is 1 plus the training scenarios of all earlier rounds, or 0 in a campaign that draws each factor
 	// separately: see Component.KroneckerStart.
 	KroneckerStart uint64 `json:"kronecker_start,omitempty"`
@@ -79,7 +81,7 @@ type Budget struct {
 
 // CurrentRevision numbers the decision procedure. Raise it with any change that gives another round for the same inputs,
 // so that a replay can tell an earlier release's round from a fault (I4).
-const CurrentRevision = 5
+const CurrentRevision = 6
 
 // EvaluationPlan gives the number of evaluation samples per round for each source.
 type EvaluationPlan struct {

@@ -1,12 +1,9 @@
-"""The real trainers post their evaluations. Each job is a fork of this process, which saves importing them again."""
+"""The real trainers post their evaluations."""
 
 import importlib
 import json
-import multiprocessing
 import os
 import pickle
-import socket
-import sys
 from pathlib import Path
 
 import pytest
@@ -15,6 +12,7 @@ from PIL import Image
 import hone
 import offline  # noqa: F401
 from parts import CLASSES, FIGURES, posted
+from ranks import launcher
 
 torch = pytest.importorskip("torch")
 
@@ -22,30 +20,7 @@ torch = pytest.importorskip("torch")
 @pytest.fixture
 def launch(parts, tmp_path, monkeypatch):
     """Runs a function in each rank of a job, until the processes have ended."""
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        monkeypatch.setenv("MASTER_PORT", str(free.getsockname()[1]))
-    monkeypatch.setenv("MASTER_ADDR", "127.0.0.1")
-    monkeypatch.setenv("GLOO_SOCKET_IFNAME", "lo" if sys.platform == "linux" else "lo0")
-    monkeypatch.setenv("HONE_SERVER", parts.url)
-    monkeypatch.chdir(tmp_path)
-
-    def as_rank(job, rank, ranks):
-        torch.set_num_threads(1)
-        if ranks > 1:
-            os.environ.update(RANK=str(rank), LOCAL_RANK=str(rank), WORLD_SIZE=str(ranks), LOCAL_WORLD_SIZE=str(ranks))
-        job()
-
-    def start(job, ranks=1):
-        context = multiprocessing.get_context("fork")
-        processes = [context.Process(target=as_rank, args=(job, rank, ranks)) for rank in range(ranks)]
-        for process in processes:
-            process.start()
-        for process in processes:
-            process.join(300)
-            process.kill()
-        assert [process.exitcode for process in processes] == [0] * ranks
-
-    return start
+    return launcher(parts, tmp_path, monkeypatch)
 
 
 def steps(server, line):

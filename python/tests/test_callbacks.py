@@ -73,7 +73,7 @@ def test_a_training_is_one_version_with_a_curve(parts, flush, *, line, last, bes
     flush()
 
     assert [figures["(whole set)"] for figures in posted(parts, f"{line}-epoch").values()] == finished
-    assert curve(parts, f"{line}-epoch") == [(1, 0.1), (2, 0.5), (3, last)][: 3 if finished else 2]
+    assert str([float(value) for _, value in curve(parts, f"{line}-epoch")]) == str([0.1, 0.5, last])  # NaN too
 
 
 def test_a_run_gets_the_curve_of_its_training(parts, flush):
@@ -201,8 +201,8 @@ def test_a_run_without_a_result_is_not_sealed(parts, values, cause):
 def test_wrong_arguments_fail_before_the_training(monkeypatch):
     with pytest.raises(TypeError, match="pass a Trainer"):
         hone.add_callback(object(), {"a": "b"}, space="parts", model="m")
-    with pytest.raises(ValueError, match="for one version, pass run="):
-        with_callback(space="parts", model="m@1")
+    with pytest.raises(ValueError, match="name a space and a model line"):
+        with_callback(model="m")
 
     monkeypatch.setenv("HONE_ARM", "control")
     with pytest.raises(ValueError, match="one model for each round"):

@@ -27,6 +27,10 @@ def outcomes(server, line):
     return tuple(server.client.sql(query)[0].values())
 
 
+def record(server, line):
+    return server.client.sql(f"SELECT state, parameters, problem FROM models WHERE model_line = '{line}'")[0]
+
+
 def test_figures_of_any_name_form_a_curve(server, caplog):
     with hone.Run(server.url, space="shapes", model="figures@1") as run:
         run.log({"epoch": 1, "accuracy": 0.5, "loss": 2500.0, "val/f1": math.nan})
@@ -99,7 +103,7 @@ def test_rows_without_an_epoch_replace_the_last_epoch_of_their_set(server):
 
 
 def test_a_last_epoch_that_is_larger_than_a_chunk_is_kept_whole(server):
-    count = 2 * epochs.ROWS_PER_CHUNK + 5
+    count = 2**16 + 5  # the server copies the final epoch in chunks
     with hone.Run(server.url, space="shapes", model="large@1") as run:
         for epoch in (1, 2):
             run.log(rows(epoch, count), epoch=epoch)
@@ -134,6 +138,49 @@ def test_a_restarted_job_counts_each_epoch_once(server):
     assert outcomes(server, "restarted") == (10, 6)
 
 
+def test_a_job_that_resumes_after_its_last_epoch_seals_that_epoch(server):
+    preempted = hone.Run(server.url, space="shapes", model="resumed@1", parameters={"rate": 0.1})
+    preempted.log(rows(7), epoch=7)
+    preempted.close()
+    assert record(server, "resumed") == {"state": "interrupted", "parameters": '{"rate":0.1}', "problem": None}
+
+    with hone.Run(server.url, space="shapes", model="resumed@1"):
+        pass
+
+    assert outcomes(server, "resumed") == (10, 7)
+    assert record(server, "resumed") == {"state": "finished", "parameters": '{"rate":0.1}', "problem": None}
+
+
+def test_an_exception_fails_the_training(server):
+    with pytest.raises(MemoryError), hone.Run(server.url, space="shapes", model="failing@1"):
+        raise MemoryError("out of memory")
+
+    assert record(server, "failing")["problem"] == "MemoryError: out of memory"
+
+
+def test_the_kept_epoch_becomes_the_outcomes_and_a_bad_row_of_another_stops_nothing(server, caplog):
+    with hone.Run(server.url, space="shapes", model="kept@1") as run:
+        for epoch in (1, 2, 3):
+            run.log(rows(epoch), epoch=epoch)
+        run.log({"example": "e", "correct": "perhaps"}, epoch=3)
+        run.keep(2)
+
+    assert outcomes(server, "kept") == (10, 2)
+    assert "were rejected" in caplog.text
+
+
+def test_a_round_waits_for_the_trials_of_a_job_that_is_inside_it(server):
+    server.campaign("visited", line="visitor", samples=20, rounds=2)
+    for round in server.client.rounds("visited"):
+        for knows in (3, 9, 5):
+            model = f"visitor@{round.number}-{knows}"
+            with hone.Run(server.url, space="shapes", model=model, trained_on=round.dataset) as run:
+                run.log(rows(knows), epoch=1)
+
+    steering = server.client.sql("SELECT DISTINCT model_version FROM evidence_models WHERE campaign = 'visited'")
+    assert steering == [{"model_version": "1-9"}]
+
+
 def test_each_rank_logs_its_share_of_an_epoch(server):
     for rank in range(2):
         with hone.Run(server.url, space="shapes", model="ranked@1", rank=rank, ranks=2) as run:
@@ -162,7 +209,7 @@ def test_the_curve_is_visible_during_the_training(server, monkeypatch):
         assert not server.client.sealed("live@1")
 
 
-def test_an_outage_loses_epochs_but_not_the_finished_model(new_server, caplog):
+def test_an_outage_loses_no_epoch(new_server, caplog):
     server = new_server()
     server.kill()
     with hone.Run(server.url, space="shapes", model="outage@1", batch=10, queue=10, block=0.01) as run:
@@ -170,7 +217,8 @@ def test_an_outage_loses_epochs_but_not_the_finished_model(new_server, caplog):
             run.log(rows(epoch), epoch=epoch)
         server.start()
 
-    assert "epochs of outage@1 are dropped" in caplog.text
+    assert "epochs of outage@1 wait in a temporary file" in caplog.text
+    assert len(curve(server, "outage")) == 4
     assert outcomes(server, "outage") == (10, 4)
 
 

@@ -280,6 +280,7 @@ def test_a_rank_of_an_earlier_launch_does_not_count(server: Server, monkeypatch:
         monkeypatch.setattr(
             "hone._outcomes.run.time", SimpleNamespace(time=partial(float, started + 1), monotonic=time.monotonic)
         )
+        monkeypatch.setattr("hone._outcomes.run.RANKS_PATIENCE", 0)
         with hone.Run(server.url, space="shapes", model="relaunched@1") as run:
             run.log(row(i) for i in range(rank, 10, 2))
     assert server.client.sealed("relaunched@1")

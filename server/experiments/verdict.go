@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"hone/analytics/verdicts"
 	"hone/api"
@@ -12,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/space"
 )
 
 // Find returns an experiment. The common prefix of any seed's campaigns names it too.
@@ -121,6 +123,10 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 	j.node.ViewAs(ctx, func(s *state.State) {
 		histories = lists.Map(verdict.Runs, func(run api.PairedRun) history { return readHistory(s, run.Campaign) })
 	})
+	verdict.Declared, err = result.InSlices(ctx, declaredSlices(e.source.Space, &histories[0].campaign))
+	if err != nil {
+		return api.Verdict{}, err
+	}
 	warning, err := result.ChanceWarning(ctx, histories[0].campaign.QuotaBy)
 	if err != nil {
 		return api.Verdict{}, err
@@ -171,4 +177,15 @@ func storedVerdict(arm string, seeds []int, result *verdicts.Result) state.ArmVe
 		stored.Seeds = append(stored.Seeds, ofSeed)
 	}
 	return stored
+}
+
+// declaredSlices returns the slices that a campaign pins for evaluation, and the risks of its space.
+func declaredSlices(s *loop.Space, c *loop.Campaign) (declared []loop.Slice) {
+	pinned := lists.Map(c.Evaluation.Pinned, func(p space.Pinned) loop.Slice { return p.Slice })
+	for _, slice := range append(pinned, lists.Map(s.Risks, func(r space.Risk) loop.Slice { return r.Slice })...) {
+		if !slices.ContainsFunc(declared, func(other loop.Slice) bool { return slices.Equal(slice, other) }) {
+			declared = append(declared, slice)
+		}
+	}
+	return declared
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
-	"time"
 
 	"hone/coordinator/state"
 	"hone/internal/lists"
@@ -88,9 +87,7 @@ func inSpaces(s *state.State, campaigns []state.Campaign, line *state.ModelLine)
 func (l *Line) addVersions(s *state.State, line *state.ModelLine, campaigns []state.Campaign) {
 	isOfSpace := lists.Set(lists.Map(campaigns, func(c state.Campaign) string { return c.Campaign.Name }))
 	hasTrained := map[string]bool{}
-	unfinishedUntil := state.UnfinishedUntil(line.Sealed)
-	now := time.Now().UnixMicro()
-	for i, v := range slices.Concat(line.Sealed, line.Open) {
+	for _, v := range slices.Concat(line.Sealed, line.Open) {
 		rows, isHere := l.rowsOf(&v)
 		next := Version{rows: rows, lateSequence: v.LateSequence}
 		next.Name = v.Version
@@ -102,9 +99,9 @@ func (l *Line) addVersions(s *state.State, line *state.ModelLine, campaigns []st
 		}
 
 		switch {
-		case !isHere || v.PlannedSeeds > 0 || s.IsArm(next.Campaign):
+		case !isHere || v.PlannedSeeds > 0 || s.IsArm(next.Campaign) || len(v.OutrankedBy) > 0:
 			continue
-		case v.Sealed && unfinishedUntil[i] <= now:
+		case v.Sealed:
 			next.At = cmp.Or(v.FirstSealedAt, v.At)
 			next.Sequence = v.Sequence
 			l.Versions = append(l.Versions, next)

@@ -329,6 +329,8 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/spaces/{name}/label-requests/{request}/reservations": {"post"},
 			"/v1/campaigns/{name}/rates":                              {"get"}, "/v1/campaigns/{name}/pass-rates": {"get"}, "/v1/campaigns/{name}/coverage": {"get"}, "/v1/campaigns/{name}/accuracy": {"get"},
 			"/v1/campaigns/{name}/samples": {"get"}, "/v1/samples/{digest}/preview": {"get"}, "/v1/samples/{digest}/thumbnail": {"get"},
+			"/v1/campaigns/{name}/rounds/{number}/visits": {"post"},
+			"/v1/models/{line}/{version}/training":        {"post"}, "/v1/models/{line}/{version}/choose": {"post"},
 			"/v1/samples/{digest}/clip":          {"get"},
 			"/v1/spaces/{name}/code/{generator}": {"post"}, "/v1/spaces/{name}/code/{generator}/workers": {"get"}, "/v1/workers/{name}/code": {"post"},
 			"/v1/spaces/{name}/code/{generator}/manifest": {"get"}, "/v1/spaces/{name}/code/{generator}/files/{digest}": {"get"},
@@ -366,7 +368,7 @@ func TestOpenAPI(t *testing.T) {
 						t.Errorf("%s %s: %s is described as %s", method, path, status, o.Responses[status])
 					}
 				}
-				takesNothing := method == "get" || method == "delete" || strings.HasSuffix(path, "/replay") || strings.HasSuffix(path, "/test") || strings.HasSuffix(path, "/vote") || strings.HasSuffix(path, "/verify") || strings.HasSuffix(path, "/clock") || strings.HasSuffix(path, "/answers")
+				takesNothing := method == "get" || method == "delete" || strings.HasSuffix(path, "/replay") || strings.HasSuffix(path, "/test") || strings.HasSuffix(path, "/vote") || strings.HasSuffix(path, "/verify") || strings.HasSuffix(path, "/clock") || strings.HasSuffix(path, "/answers") || strings.HasSuffix(path, "/choose")
 				if takesNothing != (o.RequestBody == nil) {
 					t.Errorf("%s %s: request body %+v", method, path, o.RequestBody)
 				}

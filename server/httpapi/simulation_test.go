@@ -84,7 +84,6 @@ func TestSimulateRefuses(t *testing.T) {
 			says           string
 		}{
 			"no such campaign":   {"none", `{"policy":"name: p"}`, 404, "there is no campaign"},
-			"no evidence":        {"new", `{"policy":"name: p"}`, 409, "no model version that it learns from is sealed"},
 			"not a policy":       {"new", `{"policy":"name: p\nstrategy: greedy"}`, 422, "2:11 strategy"},
 			"a list":             {"list", `{"policy":"name: p"}`, 409, "so it has no policy"},
 			"too many rounds":    {"new", `{"policy":"name: p","rounds":21}`, 422, "rounds"},

@@ -107,6 +107,11 @@ func (l *Lake) WriteSamples(
 	return o, err
 }
 
+// WriteOutcomes fails: no test of this lake has epochs to seal.
+func (*Lake) WriteOutcomes(context.Context, uint64, *loop.Space, []loop.PostRows) (loop.Object, error) {
+	return loop.Object{}, errors.ErrUnsupported
+}
+
 // WriteVerdicts puts a part of verdicts.
 func (l *Lake) WriteVerdicts(
 	_ context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow,

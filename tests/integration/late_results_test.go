@@ -69,6 +69,10 @@ func (c lateTeam) sealTrainedOn(version any, round int, rows int64) {
 	if _, err := c.client.SealModel(c.ctx, "net", fmt.Sprint(version), rows); err != nil {
 		c.t.Fatal(err)
 	}
+	if rows == 0 { // it would open no round
+		_, err := c.client.ChooseModel(c.ctx, "net", fmt.Sprint(version))
+		noError(c.t, err)
+	}
 	c.awaitRound(round + 1)
 }
 

@@ -104,6 +104,7 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 			cmdutil.WriteTable(w, []string{"seed", verdicts.ArmTitle(v.Arm), verdicts.ControlArm(&v), "gain"}, rows)
 		}
 	}
+	writeDeclaredSlices(w, e)
 	notes := slices.Clone(e.Obstacles)
 	for _, v := range e.Verdicts {
 		if steering := verdicts.SteeringText(&v); steering != "" {
@@ -125,6 +126,31 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 			v.Sentence = verdicts.LastLine(&v)
 		}
 		fmt.Fprintf(w, "\n%s\n", v.Sentence)
+	}
+}
+
+// writeDeclaredSlices prints each arm's verdict in the risks and the pinned slices.
+func writeDeclaredSlices(w io.Writer, e *api.Experiment) {
+	const metric = "accuracy"
+	var rows [][]string
+	for _, v := range e.Verdicts {
+		for _, s := range v.Declared {
+			var accuracy, control, gain string
+			if s.Examples > 0 {
+				accuracy = verdicts.FormatValue(metric, s.Accuracy)
+				control = verdicts.FormatValue(metric, s.Control)
+				gain = verdicts.FormatGain(metric, s.Accuracy-s.Control)
+			}
+			if i := s.Interval; i != nil {
+				gain += fmt.Sprintf(" (%s to %s)", verdicts.FormatGain(metric, i[0]), verdicts.FormatGain(metric, i[1]))
+			}
+			rows = append(rows, cmdutil.Row(v.Arm, s.Slice, s.Examples, accuracy, control, gain, s.Conclusion))
+		}
+	}
+
+	if len(rows) > 0 {
+		fmt.Fprint(w, "\nIn the risks and pinned slices:\n\n")
+		cmdutil.WriteTable(w, []string{"ARM", "SLICE", "EXAMPLES", "ACCURACY", "CONTROL", "GAIN", "VERDICT"}, rows)
 	}
 }
 
@@ -160,6 +186,7 @@ func writeExperiment(w io.Writer, experiment *api.Experiment, baselines Baseline
 		fmt.Fprintf(w, "\nState: %s\n", s.State)
 	}
 	writeArmModels(w, experiment)
+	writeDeclaredSlices(w, experiment)
 
 	for _, note := range experiment.Notes {
 		cmdutil.NewParagraph(w, note)

@@ -65,10 +65,14 @@ func explain(w io.Writer, r *api.Round) {
 	// The trust region limits how far the shares move from those of the previous round. Step is the part of the full
 	// move that it allowed. A divergence below 1e-12 is rounding error.
 	if r.Round > 1 && decision.KL > 1e-12 {
+		extent := "as far as was"
+		if decision.Step < 1 {
+			extent = humanize.Percent(decision.Step) + " of the way that was"
+		}
 		cmdutil.Paragraphf(w, "",
-			"The shares moved %s of the way to those that the evidence suggests. The size of that change, which the policy limits, is %.3g "+
+			"The shares moved %s planned for this round. The size of that change, which the policy limits, is %.3g "+
 				"(the KL divergence from the previous round: 0 if nothing changed; tilt and replay do not count).",
-			humanize.Percent(decision.Step), decision.KL)
+			extent, decision.KL)
 	}
 
 	if canary := decision.Canary; canary != nil {

@@ -175,7 +175,7 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 // slices, and Cap the share of each.
 func writeGuards(w io.Writer, round int, guards *api.Guards) {
 	trustRegion := fmt.Sprintf(
-		"%.3g of %.3g nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
+		"%.3g of %.3g nats used; the shares moved %s of the way that was planned for this round; tilt and replay are exempt",
 		guards.KL, guards.TrustRegion, humanize.Percent(guards.Step))
 	if round == 1 {
 		trustRegion = "not applicable to the first round"

@@ -156,6 +156,7 @@ func writeRound(w io.Writer, r *api.Round) {
 		"state", r.State,
 		"dataset", r.Dataset,
 		"evaluation", r.EvalDataset,
+		"fixed evaluation", r.FixedDataset,
 		"samples", fmt.Sprintf(
 			"%d requested = %d committed + %d abandoned + %d in flight + %d pending (%d rejected, %d replaced)",
 			r.Requested, r.Committed, r.Abandoned, r.InFlight, r.Pending, r.Rejected, r.Replaced),

@@ -107,9 +107,12 @@ func writeSimulation(w io.Writer, s *api.Simulation) {
 			"Simulation of policy %s on campaign %s for %s, compared with the actual decisions. Each round uses the evidence that was available then.",
 			s.Candidate, s.Campaign, rounds)
 	} else {
-		cmdutil.Paragraphf(w, "",
-			"Simulation of policy %s on campaign %s for %s, compared with its current policy %s. Both use the current evidence, %s rows of %s.",
-			s.Candidate, s.Campaign, rounds, s.Current, humanize.Thousands(s.Rows), humanize.List(s.Models))
+		evidence := fmt.Sprintf("Both use the current evidence, %s rows of %s.", humanize.Thousands(s.Rows), humanize.List(s.Models))
+		if len(s.Models) == 0 {
+			evidence = "No model is finished yet, so neither has evidence."
+		}
+		cmdutil.Paragraphf(w, "", "Simulation of policy %s on campaign %s for %s, compared with its current policy %s. %s",
+			s.Candidate, s.Campaign, rounds, s.Current, evidence)
 	}
 
 	fmt.Fprintln(w)

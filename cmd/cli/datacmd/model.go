@@ -14,6 +14,7 @@ import (
 	"hone/cmd/cli/deletecmd"
 	"hone/cmd/cli/runcmd"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -33,7 +34,8 @@ func ModelCommand() *cli.Command {
 			Description: `Campaigns that learn from the model line can then decide their next round. The version's evaluation
 sets accept only corrections and dated rows. Like a further set, these need no other seal. If examples
 were posted more than once, for example by a restarted job, --rows may be the number of distinct
-examples; the last row of each example is then used.
+examples; the last row of each example is then used. A set that has only rows with an epoch gets its
+final epoch as outcomes, which --rows need not count.
 
 Example:
    hone model seal detector@7 --rows 3000`,
@@ -63,6 +65,15 @@ Example:
 						sealed.Partial)
 				})
 			}),
+		}, {
+			Name:      "choose",
+			Usage:     "make a sealed version the model of its round, and end the wait for other trials",
+			ArgsUsage: "LINE@VERSION",
+			Description: `By default, a round waits for its trainings, and the best of them steers.
+
+Example:
+   hone model choose detector@7-small`,
+			Action: cmdutil.OneArg("LINE@VERSION", chooseModel),
 		}, deletecmd.UnsealCommand(), modelCompareCommand(), {
 			Name:      "trained-on",
 			Usage:     "record the datasets that a model version was trained on",
@@ -106,6 +117,19 @@ Example:
 	}
 }
 
+func chooseModel(ctx context.Context, cmd *cli.Command, model string) error {
+	line, version, err := cmdutil.ParseModelVersion(model)
+	if err != nil {
+		return err
+	}
+	choice, err := cmdutil.NewClient(cmd).ChooseModel(ctx, line, version)
+	return cmdutil.ShowResult(cmd, choice, err, func(w io.Writer, choice *api.Choice) {
+		for _, campaign := range lists.SortedKeys(choice.Rounds) {
+			fmt.Fprintf(w, "%s is the model of round %d of campaign %s\n", model, choice.Rounds[campaign], campaign)
+		}
+	})
+}
+
 func showModel(ctx context.Context, cmd *cli.Command, name string) error {
 	models, err := cmdutil.NewClient(cmd).Models(ctx)
 	if err != nil {
@@ -115,7 +139,13 @@ func showModel(ctx context.Context, cmd *cli.Command, name string) error {
 	// Search from the end, so that a line without a version finds its newest version.
 	for _, m := range slices.Backward(models) {
 		if name == m.ModelLine || name == m.ModelLine+"@"+m.Version {
-			return cmdutil.Show(cmd, m, func(w io.Writer) { writeModels(w, []api.Model{m}) })
+			return cmdutil.Show(cmd, m, func(w io.Writer) {
+				writeModels(w, []api.Model{m})
+				for _, name := range lists.SortedKeys(m.Parameters) {
+					fmt.Fprintln(w, humanize.Printable(fmt.Sprintf("%s: %v", name, m.Parameters[name])))
+				}
+				cmdutil.WriteOptional(w, "tracker: %s\n", humanize.Printable(m.Tracker))
+			})
 		}
 	}
 	return loop.NotFound("model", "there is no model %q (hone model list)", name)
@@ -131,8 +161,15 @@ func writeModels(w io.Writer, list []api.Model) {
 			state = "sealed"
 		case m.WaitsFor != "":
 			state = "waits for " + m.WaitsFor
+		case m.State != "":
+			state = string(m.State) + humanize.Optional(": %s", humanize.Printable(m.Problem))
 		}
 
+		if winners := slices.Compact(lists.SortedValues(m.OutrankedBy)); len(winners) > 0 {
+			state += ", outranked by " + humanize.List(winners)
+		} else if m.IsChosen {
+			state += ", chosen"
+		}
 		if m.Scores > 0 {
 			state += ", with " + cmdutil.CountNoun(m.Scores, "sample score")
 		}

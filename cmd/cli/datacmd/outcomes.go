@@ -38,7 +38,7 @@ func OutcomesCommand() *cli.Command {
 				flags.String("classes", "the `CLASSES` in the order in which the trainer numbers them, comma-separated"),
 				flags.String("printed", "read FILE as printed output, with a `PATTERN` such as 'test accuracy {top1}%'"),
 				flags.Bool("skip-unlabelled", "leave out the rows whose label is blank, or a word such as pending"),
-			}, pushFlags(loop.OutcomeColumns)),
+			}, pushFlags(loop.EpochColumns)),
 			Description: "FILE is " + tableinput.Formats + `.
 
 It has one row per evaluated example. One column names the example, one says whether the model was

@@ -43,7 +43,7 @@ func pushOutcomes(ctx context.Context, cmd *cli.Command, path string) error {
 
 	outcomeFlags := []string{
 		"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction",
-		"ground-truth", "classes", "printed", "skip-unlabelled", "captured-at", "captured-by",
+		"ground-truth", "classes", "printed", "skip-unlabelled", "captured-at", "captured-by", "epoch",
 	}
 	for _, flag := range outcomeFlags {
 		if cmd.IsSet("score") && cmd.IsSet(flag) {
@@ -135,7 +135,7 @@ func firstRow(table *outcomes.OutcomeTable) (row map[string]json.RawMessage) {
 // beginsUndatedAndReal reports whether a table's first row is a real outcome without a capture time.
 func beginsUndatedAndReal(table *outcomes.OutcomeTable) bool {
 	row := firstRow(table)
-	return row["captured_at"] == nil && row["sample"] == nil && string(row["origin"]) != `"synthetic"`
+	return row["captured_at"] == nil && row["epoch"] == nil && row["sample"] == nil && string(row["origin"]) != `"synthetic"`
 }
 
 // noteUnwatched says that a version raises no alerts, if it is unsealed and had outcomes before this push.

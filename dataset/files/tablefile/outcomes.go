@@ -62,7 +62,10 @@ func (o *OutcomeNames) columns() []loop.OutcomeColumn {
 	if o.Scored {
 		return loop.ScoreColumns
 	}
-	return loop.OutcomeColumns
+	if o.IgnoreUnmatched && o.Named["epoch"] == "" { // a trainer's table has the epoch of the finished model, if any
+		return loop.OutcomeColumns
+	}
+	return loop.EpochColumns
 }
 
 // The outcome columns that get special handling here.

@@ -10,7 +10,7 @@ import re
 import threading
 import uuid
 from collections import Counter, deque
-from collections.abc import Callable, MutableSequence
+from collections.abc import Callable, Collection, MutableSequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import IO
@@ -41,6 +41,8 @@ class Batch:
     """Whether the rows are sample scores, and not outcomes."""
     epochs: bool = False
     """Whether the rows have an epoch."""
+    observes: bool = True
+    """Whether the run's observer applies. Only the first epoch is observed, because all have the same examples."""
     first: int = 0
     spooled: list[Callable[[], bytes]] = field(default_factory=list)
     """In place of ``rows``: functions that each read several lines from a spool, which is temporary storage."""
@@ -52,7 +54,7 @@ class Batch:
 
     def kind(self) -> tuple[object, ...]:
         """What the rows of one post must share."""
-        return self.task, self.eval_set, self.row_name
+        return self.task, self.eval_set, self.row_name, self.observes
 
     def body(self) -> bytes:
         """The rows as NDJSON."""
@@ -103,10 +105,10 @@ class Posting:
         self._sealed_before = False  # whether the server has said that the version is already sealed
         self._late = False  # whether it has accepted rows as late results of a sealed version
         self._corrected = False  # whether it has accepted corrections, as from a job that restarted after its seal
-        self._metrics: dict[str, list[str]] = {}  # by task, as the server has named them for its epochs
         self._warned: set[str] = set()
         self._rejections = 0
         self._first_rejection: HoneError | None = None
+        self._rejected_epochs: dict[float, HoneError] = {}  # the first rejection in each; only the final ones matter
         self._last_error: HoneError | None = None  # the error of the last attempt to post, if it will be retried
 
     def _post_all(self) -> None:
@@ -212,14 +214,19 @@ class Posting:
     def _drop_invalid_rows(self, batch: Batch, error: HoneError) -> Batch:
         """The rejected batch without its invalid rows; empty if the error names no rows."""
         invalid = set(error.rows) & set(range(1, len(batch.rows) + 1))  # the server counts rows from 1
-        self._record_rejection(len(invalid) or len(batch.rows), _with_run_positions(error, batch), scores=batch.scores)
+        rejected = [batch.rows[number - 1] for number in invalid] or batch.rows
+        epochs = {json.loads(row)["epoch"] for row in rejected} if batch.epochs else set()
+        self._record_rejection(len(rejected), _with_run_positions(error, batch), scores=batch.scores, epochs=epochs)
         kept = [i for i in range(len(batch.rows)) if invalid and i + 1 not in invalid]
         return replace(batch, places=[batch.places[i] for i in kept], rows=[batch.rows[i] for i in kept])
 
     def _post(self, batch: Batch) -> HoneError | None:
         """Posts a batch, with retries. Returns None if it is accepted, its rejection, or _CLOSED if the run closes."""
         query = {"space": self.space, "model": self.model, "run": self.name, "task": batch.task}
-        query |= {"eval_set": batch.eval_set, "observed_by": "" if batch.scores else self._observer}
+        query |= {
+            "eval_set": batch.eval_set,
+            "observed_by": self._observer if batch.observes and not batch.scores else "",
+        }
         query = {name: value for name, value in query.items() if value}
 
         row_kind = "scores" if batch.scores else "outcomes"
@@ -228,14 +235,14 @@ class Posting:
         headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._idempotency_key(batch, body)}
         if self._job:
             headers["Hone-Job"] = self._job
+        if batch.epochs and self._ranks.number:
+            headers["Hone-Rank"] = str(self._ranks.number)
 
         # patience=0 turns the client's own retries off. This loop retries instead, so that closing can interrupt it.
         for pause in pauses():
             try:
                 with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as response:
-                    is_read = self._read_response(response, batch, row_kind)
-                if batch.epochs and not is_read:  # it names the metrics
-                    raise Unavailable("the response was incomplete")
+                    self._read_response(response, row_kind)
                 self._last_error = None
                 return None
             except HoneError as error:
@@ -252,15 +259,13 @@ class Posting:
 
         raise AssertionError("the backoff sequence is infinite")
 
-    def _read_response(self, response: IO[bytes], batch: Batch, row_kind: str) -> bool:
-        """Reads a response's body, and returns False if that is lost. The status alone acknowledges the rows."""
+    def _read_response(self, response: IO[bytes], row_kind: str) -> None:
+        """Reads a response's body, unless that is lost. The status alone acknowledges the rows."""
         try:
             posted = dict(json.loads(response.read(1 << 16)))
         except (OSError, http.client.HTTPException, ValueError, TypeError):
-            return False
+            return
 
-        if batch.epochs:
-            self._metrics[batch.task] = str(posted.get("metrics", "")).split(",")
         if self.name and posted.get("duplicate_of") and not posted.get("sealed"):
             self._job = ""  # the later batches continue those of an earlier process
         self._sealed_before = self._sealed_before or bool(posted.get("sealed"))
@@ -271,7 +276,6 @@ class Posting:
             if kind not in self._warned:  # log each kind once, ignoring its counts
                 self._warned.add(kind)
                 log.warning("%s of %s: %s", row_kind, self.model, line)
-        return True
 
     def _idempotency_key(self, batch: Batch, body: bytes) -> str:
         """The idempotency key: unique to this process, except in a named run, where equal rows get equal keys.
@@ -293,10 +297,15 @@ class Posting:
         prefix = f"rank-{self._ranks.number}-{content}" if self.name else self._process_id
         return f"{prefix}-{self._body_counts[content]}"
 
-    def _record_rejection(self, rows: int, error: HoneError, *, scores: bool = False) -> None:
+    def _record_rejection(
+        self, rows: int, error: HoneError, *, scores: bool = False, epochs: Collection[float] = ()
+    ) -> None:
         self.refused += rows
         self._rejections += 1
-        self._first_rejection = self._first_rejection or error
+        for epoch in epochs:
+            self._rejected_epochs.setdefault(epoch, error)
+        if not epochs:
+            self._first_rejection = self._first_rejection or error
         if self._rejections <= LOGGED_REJECTIONS:
             row_kind = "scores" if scores else "outcomes"
             log.warning("%d %s of %s were rejected: %s", rows, row_kind, self.model, error.detail)

@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
@@ -104,8 +105,12 @@ func (r *request) checkVisible(kind route.Kind, name string) (private bool, err 
 func (r *request) checkVersionVisible(line, version string) (err error) {
 	r.guard.node.View(func(s *state.State) {
 		v, _ := s.Model(line, version)
-		for _, posted := range v.Posted {
-			if !r.CanSee(s.PrivateTo(route.Space, posted.Space)) {
+		spaces := lists.Map(v.Posted, func(posted state.SpaceRows) string { return posted.Space })
+		if v.Training != nil {
+			spaces = append(spaces, v.Training.Spaces...)
+		}
+		for _, space := range spaces {
+			if !r.CanSee(s.PrivateTo(route.Space, space)) {
 				err = route.Forbidden("the name %s@%s is taken by a private version; choose another", line, version)
 			}
 		}

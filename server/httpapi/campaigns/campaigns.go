@@ -158,6 +158,9 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 	}
 
 	created := event.(state.CampaignCreated)
+	if err := c.createFixedEvaluation(ctx, in, &campaign); err != nil {
+		return api.Put{}, fmt.Errorf("campaign %s exists, but lacks its fixed evaluation set: %w", campaign.Name, err)
+	}
 	if gates, ok := c.Gates.(route.ConfigurableGates); ok && created.Created {
 		// Let the gates load their reference datasets while the first units are generated.
 		gates.Status(space, campaign.Gates, campaign.Gating(), true /* start loading */)
@@ -176,6 +179,19 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 		Created: created.Created,
 		Warning: warning,
 	}, nil
+}
+
+// createFixedEvaluation creates the campaign that makes another's fixed evaluation set, if that has one.
+func (c *routes) createFixedEvaluation(ctx context.Context, in *campaignDocument, base *loop.Campaign) (err error) {
+	if base.FixedEvaluation == 0 {
+		return nil
+	}
+	fixed := *in
+	fixed.RawBody, err = spec.FixedEvaluationDocument(in.RawBody, base)
+	if err == nil {
+		_, err = c.createCampaign(ctx, &fixed)
+	}
+	return err
 }
 
 // parseCampaign parses a campaign's document against its space, and returns both. That is the latest version, unless

@@ -30,6 +30,11 @@ func (c *routes) registerRounds(to huma.API) {
 		route.Get("/v1/campaigns/{name}/rounds", "list-rounds",
 			"List a campaign's rounds", "Rounds", api.RoleViewer))
 
+	route.Add(to, c, c.visitRound,
+		route.Post("/v1/campaigns/{name}/rounds/{number}/visits", "visit-round",
+			"Keep a round open while a job works on it", "Rounds", api.RoleTrainer),
+		"The next round waits until the job has left, or has not repeated this request for a minute.")
+
 	route.Add(to, c, c.showRound,
 		route.Get("/v1/campaigns/{name}/rounds/{number}", "show-round",
 			"Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
@@ -219,6 +224,9 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 			out.EvalDataset = humanize.Versioned(set.Name, decided.Number)
 		}
 	}
+	if fixed := loop.FixedCampaign(campaign); s.HasFixedEvaluation(campaign) {
+		out.FixedDataset = humanize.Versioned(loop.EvaluationSet(fixed), 1)
+	}
 	return out
 }
 
@@ -239,4 +247,15 @@ func (c *routes) canonicalRound(ctx context.Context, in *RoundPath) (*canonical,
 		return nil, c.Problem(ctx, route.MissingRound(in.Name, in.Number))
 	}
 	return out, nil
+}
+
+type visitRequest struct {
+	RoundPath
+	Body api.Visit
+}
+
+func (c *routes) visitRound(ctx context.Context, in *visitRequest) (api.Visit, error) {
+	visit := state.VisitRound{Campaign: in.Name, Round: in.Number, Job: in.Body.Job, HasLeft: in.Body.HasLeft}
+	_, err := c.Node.Propose(ctx, state.Command{VisitRound: &visit})
+	return in.Body, err
 }

@@ -161,10 +161,6 @@ type projection struct {
 // newProjection continues from the campaign's latest round, with the inputs that the leader would give the policy.
 func (c *routes) newProjection(ctx context.Context, sim *simulationInputs, policy *decide.Policy) (*projection, error) {
 	p := &projection{chain: sim.chain(policy), evidence: &loop.Evidence{}}
-	if len(sim.query.Models) == 0 { // without outcomes, no future round is simulated
-		return p, nil
-	}
-
 	var previous *state.Round
 	if n := len(sim.rounds); n > 0 {
 		previous = &sim.rounds[n-1]
@@ -224,10 +220,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	switch {
 	case evidence.Len() == 0 && hadEvidence: // photographs or scores steer it, and future samples have no scores yet
 		return c.simulatePast(ctx, sim, rounds)
-	case len(sim.query.Models) == 0:
-		return api.Simulation{}, loop.Conflict("campaign",
-			"campaign %q has no evidence: no model version that it learns from is sealed, so every policy would generate only the base; post outcomes and seal the version", name)
-	case evidence.Len() == 0:
+	case evidence.Len() == 0 && len(sim.query.Models) > 0:
 		return api.Simulation{}, loop.Conflict("campaign",
 			"campaign %q has no evidence: its sealed model versions have no usable outcomes; post outcomes of an evaluation set drawn from the target or the mixture", name)
 	}

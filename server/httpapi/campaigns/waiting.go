@@ -114,6 +114,7 @@ func waitingForNextRound(
 	}
 	lines = slices.DeleteFunc(lines, hasNewVersion)
 
+	awaited := leader.TrialsAwaitedBy(s, campaign, models, time.Now())
 	if len(lines) > 0 {
 		relation := "trained on " + name
 		if campaign.Campaign.Samples == 0 {
@@ -122,15 +123,14 @@ func waitingForNextRound(
 		unsealed, ranks := describeUnfinished(s, lines)
 
 		text = fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "), relation, number)
-		text += models.OtherCampaignHint(s, lines) + models.OlderDataHint(s, lines, number)
-		text += ranks + humanize.Optional("; and %s", signOff)
+		text += models.NewestVersionHint(s, lines) + models.OlderDataHint(s, lines, number)
+		others := lists.Filter(awaited.Trainings, func(t leader.AwaitedTraining) bool { return !slices.Contains(unsealed, t.Model) })
+		text += ranks + humanize.Optional("; %s", describeTrainings(others)) + humanize.Optional("; and %s", signOff)
 		return text, api.Wait{Code: api.WaitSealedModel, ModelLines: lines, Unsealed: unsealed, SignOff: signOff != ""}
 	}
 
-	if epoch, until := leader.UnfinishedTraining(s, campaign.Campaign, models, time.Now()); epoch != "" {
-		return waitFor(api.WaitNextEpoch, fmt.Sprintf(
-			"the epoch after %s, until %s, because the previous training sealed more versions; "+
-				"to mark a training's end, post its epochs to one version", epoch, route.RFC3339(until.UnixMicro())))
+	if awaited.Any() {
+		return waitingForTrials(&awaited, number)
 	}
 	if datasets := leader.AwaitedPhotographs(s, campaign, round); len(datasets) > 0 {
 		return waitFor(api.WaitPhotographs, "new photographs in dataset "+strings.Join(datasets, " or "))
@@ -139,6 +139,39 @@ func waitingForNextRound(
 		return signOff, api.Wait{Code: api.WaitSignOff, SignOff: true}
 	}
 	return waitFor(api.WaitDecision, fmt.Sprintf("the evidence of round %d", number))
+}
+
+// waitingForTrials is waiting for a round that has a finished model, and may get a better one.
+func waitingForTrials(awaited *leader.AwaitedTrials, round int) (text string, _ api.Wait) {
+	if lines := awaited.Unchosen; len(lines) > 0 {
+		text = fmt.Sprintf("the choice of a model of round %d: hone model choose %s@VERSION", round, lines[0])
+		return text, api.Wait{Code: api.WaitChoice, ModelLines: lines}
+	}
+
+	var causes []string
+	if len(awaited.Trainings) > 0 {
+		causes = append(causes, describeTrainings(awaited.Trainings))
+	}
+	for _, line := range lists.SortedKeys(awaited.Missing) {
+		causes = append(causes, fmt.Sprintf("%s of %s must still begin", humanize.Count(awaited.Missing[line], "trial"), line))
+	}
+	if awaited.Jobs > 0 {
+		causes = append(causes, humanize.Count(awaited.Jobs, "job")+" "+humanize.IsOrAre(awaited.Jobs)+" inside the round")
+	}
+
+	text = fmt.Sprintf("the other trials of round %d: %s; hone model choose ends the wait", round, strings.Join(causes, "; "))
+	versions := lists.Map(awaited.Trainings, func(t leader.AwaitedTraining) string { return t.Model })
+	return text, api.Wait{Code: api.WaitTrials, Unsealed: versions}
+}
+
+// describeTrainings names the first of some unfinished trainings, with their states.
+func describeTrainings(trainings []leader.AwaitedTraining) string {
+	return humanize.List(humanize.Abbreviate(lists.Map(trainings, func(t leader.AwaitedTraining) string {
+		if t.State == loop.TrainingRunning {
+			return t.Model + " is running"
+		}
+		return fmt.Sprintf("%s is interrupted (awaited until %s)", t.Model, route.RFC3339(t.Until.UnixMicro()))
+	}), 5))
 }
 
 // waitingForApproval is waiting for the action that a campaign's proposal needs, if it has one.

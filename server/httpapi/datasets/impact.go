@@ -139,7 +139,8 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 }
 
 // findModels gives each side the models, of one line or of all, that have outcomes and were trained on its version but
-// not on the other. Without a record the name decides: detector@loop.3 counts as trained on loop@3.
+// not on the other. Without a record the name decides: detector@loop.3 counts as trained on loop@3. Of a sweep,
+// only the round's model counts.
 func (x *modelComparison) findModels(s *state.State, line string) {
 	for _, l := range s.ModelLines() {
 		for _, v := range l.Sealed {
@@ -151,7 +152,7 @@ func (x *modelComparison) findModels(s *state.State, line string) {
 			}
 
 			inLine := line == "" || line == l.Line
-			if inLine && v.Rows > 0 && trainedOnSide[0] != trainedOnSide[1] {
+			if inLine && v.Rows > 0 && len(v.OutrankedBy) == 0 && trainedOnSide[0] != trainedOnSide[1] {
 				side := slices.Index(trainedOnSide[:], true)
 				x.models[side] = append(x.models[side], trainedModel{l.Line, v, guessed})
 			}

@@ -226,11 +226,11 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 		return err
 	}
 
-	// Then the rows in the tables of every space.
-	var spaces []state.SpaceVersion
-	s.Node.View(func(current *state.State) { spaces = current.Spaces() })
+	// Then the rows in the tables of every space that has any.
+	var spaces []string
+	s.Node.View(func(current *state.State) { spaces = current.SpacesWithParts() })
 	for _, space := range spaces {
-		if err := s.addTableTraces(ctx, space.Space.Name); err != nil {
+		if err := s.addTableTraces(ctx, space); err != nil {
 			return err
 		}
 	}

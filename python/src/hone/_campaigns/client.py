@@ -19,6 +19,7 @@ from .._http.operations import Progress, operate
 from .._http.query_result import Answer, LongAnswer
 from .._http.retry import patiently
 from .._http.transport import LONG_POLL, STATUS, Transport
+from .._outcomes.model_names import path_of
 from .._outcomes.rows import as_mapping, encode, is_frame
 from .._outcomes.run import Run, SealedRun
 from .._utils.ranks import here
@@ -30,6 +31,7 @@ from .label_queue import answers, request_labels
 from .label_requests import ask
 from .labels import by_name
 from .submission import Sampler, Submission, awaited_scenarios, submitted_samples
+from .visit import Visit
 
 __all__ = ["Client", "Round"]
 
@@ -51,6 +53,8 @@ class Round:
     """The training version, which holds the rounds up to this one; empty for a campaign that makes none."""
     eval_dataset: str = ""
     """This round's own evaluation version; empty for a campaign that makes none."""
+    fixed_dataset: str = ""
+    """The evaluation version that all rounds share, and that never steers; empty without ``fixed_evaluation``."""
 
     # A round also has private state outside its fields, which is read through vars() because it may be unset:
     #   _client  the client that returned the round
@@ -386,6 +390,13 @@ class Client(Transport):
         models = self.get("/v1/models", {"model": model})["models"] or []
         return any(m["model_line"] == line and m["version"] == version and m["sealed"] for m in models)
 
+    def choose(self, model: str) -> None:
+        """Makes a sealed version the model of its round, in place of the best. The round then waits for no other trial.
+
+        >>> client.choose("detector@7-small")                                   # doctest: +SKIP
+        """
+        self.post(f"{path_of(model)}/choose", {})
+
     def trained(self, model: str, on: TrainedOn, *, patience: float | None = None) -> list[str]:
         """Records the dataset versions that a model version was trained on, and returns all recorded so far.
 
@@ -440,6 +451,8 @@ class Client(Transport):
         ...     if not client.sealed(f"detector@{round.number}"):
         ...         model = train(hone.dataset(round.dataset, client=client))
 
+        The next round waits until the job has left the loop's body, which may thus train several models in turn.
+
         Under ``hone run``, omit ``campaign``: it is taken from ``HONE_CAMPAIGN``. An arm that trains only once gets
         only its last round, which ``HONE_FIRST_ROUND`` names.
 
@@ -461,7 +474,9 @@ class Client(Transport):
         is_only_trainer = campaign is None and here().of == 1  # under `hone run`, in a job of a single process
         finished = f"{name}@{number - 1}" if is_only_trainer else ""
         while (round := self._await_round(name, number, None, finished, sampler)) is not None:
-            yield round
+            is_visitor = name != os.environ.get("HONE_CAMPAIGN") and here().number == 0  # a project has no sweeps
+            with Visit(self, name, number) if is_visitor else contextlib.nullcontext():
+                yield round
 
             run = vars(round).get("_run")
             has_finished = is_only_trainer or (run and run._reported)
@@ -475,9 +490,19 @@ class Client(Transport):
 
         ``finished`` is the job's model version for the previous round, if the job will post no more to it.
         """
+        round = self._await_publication(campaign, number, timeout, finished, sampler)
+        if round and round.fixed_dataset:
+            self.wait_for_round(round.fixed_dataset.removesuffix(".eval@1"), 1, timeout=timeout)
+        return round
+
+    def _await_publication(
+        self, campaign: str, number: int, timeout: float | None, finished: str, sampler: Sampler | None
+    ) -> Round | None:
+        """Like :meth:`_await_round`, but the fixed evaluation set may not exist yet."""
         if number < 1:
             raise HoneError(f"invalid round {number}: rounds are numbered from 1")
 
+        Visit.leave_before(campaign, number)
         path = f"/v1/campaigns/{quote(campaign, safe='')}/rounds/{number}"
         deadline = None if timeout is None else time.monotonic() + timeout
 
@@ -489,7 +514,8 @@ class Client(Transport):
                     dataset = response.get("dataset", "")
                     if campaign == os.environ.get("HONE_CAMPAIGN"):  # with the key before, an arm has other data
                         dataset = os.environ.get("HONE_ARM_DATASET") or dataset
-                    round = Round(campaign, number, dataset, response.get("eval_dataset", ""))
+                    fixed = response.get("fixed_dataset", "")
+                    round = Round(campaign, number, dataset, response.get("eval_dataset", ""), fixed)
                     object.__setattr__(round, "_client", self)  # not a field: equality and asdict() ignore it
                     return round
             except HoneError as error:

@@ -45,6 +45,8 @@ def require_progress(client: Transport, campaign: dict[str, Any], number: int, f
     elif current < number - 1:
         repeat_from = current
         remedy = f"{RESTART} {current}"
+    elif model.get("sealed") and not (model.get("rows") or model.get("scores")):
+        remedy = "Log a row for each example, or call client.choose if the labels come later"
     elif model.get("sealed"):
         remedy = (
             f"{finished} is sealed, but is older than that round or another campaign's: "

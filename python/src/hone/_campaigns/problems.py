@@ -15,6 +15,7 @@ import os
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, wait
+from contextlib import suppress
 from itertools import chain, cycle, islice, zip_longest
 from threading import Lock, Thread
 from typing import Any, Self
@@ -310,6 +311,12 @@ class _RewardRun(Run):
 
     def deliver(self, rewards: Rewards, seal: bool) -> None:
         """Posts an outcome for each problem that has a finite reward, and optionally seals the version."""
+        self._deliver(rewards, seal)
+        if seal and not self.posted:  # the stream needs its next round, even if that learns nothing
+            with suppress(HoneError):  # another rank has yet to seal it
+                self._client.choose(self.model)
+
+    def _deliver(self, rewards: Rewards, seal: bool) -> None:
         model = self.model
         client = self._client
         if client.sealed(model):

@@ -95,6 +95,12 @@ class Lessons:
         """The open versions that these objects hold."""
         return [self._live[holder] for holder in dict.fromkeys(holders) if holder is not None and holder in self._live]
 
+    def so_far(self, judged_on: str) -> list[str]:
+        """An unfinished model's training data, unless they are ambiguous. It does not reset the tracker."""
+        used = list(self._read_since_run or self._opened_since_run) or sorted(set(self._live.values()))
+        names = [name for name in used if judged_on not in (name, name.partition("@")[0])]
+        return names if len(set(names) - self._real) <= 1 else []
+
     def of(self, model: str, judged_on: str, scored: Iterable[str] = (), said: list[str] | None = None) -> list[str]:
         """Returns a model version's training data, and resets the tracker: later reads belong to the next model.
 

@@ -1,20 +1,16 @@
-"""Keeps the results of a training's last epoch, which become those of the finished model."""
+"""The epochs of the rows that a run logs."""
 
 from __future__ import annotations
 
-import json
 import math
-from collections.abc import Callable, Collection, Iterator, Mapping
-from dataclasses import dataclass, field
-from functools import partial
+from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any
 
-from .._utils.spool import Spool
 from ..errors import HoneError, Mistake, log
 from .rows import plain
 
 WHOLE_SET = "(whole set)"  # the server's name for the row with the metrics of a whole set
-ROWS_PER_CHUNK = 10_000
 
 
 def epoch_number(value: object) -> int | float | None:
@@ -70,61 +66,25 @@ single_epochs = SingleEpochs()
 
 
 @dataclass
-class LastEpoch:
-    """The latest results on one task and evaluation set, as rows without their epoch."""
+class Progress:
+    """How far a run has come on one task and evaluation set."""
 
-    spooled: list[Callable[[], bytes]] = field(default_factory=list)
-    """Functions that each read ``ROWS_PER_CHUNK`` rows of examples."""
     lowest: float = math.inf
     highest: float = -math.inf
-    """The range of all epochs so far."""
-    _epoch: float = -math.inf  # the highest one that has examples
-    _lines: list[bytes] = field(default_factory=list)
-    _spool: Spool = field(default_factory=Spool)
-    _figures: dict[tuple[object, str], tuple[float, object]] = field(default_factory=dict)
-    """The epoch and the value of each figure, by label and name."""
+    latest: float = math.nan
+    """The epoch of the last example or, without examples, of the last figure."""
+    first: float | None = None
+    """The epoch of the first example."""
+    examples: int = 0
+    """The number of examples in the latest epoch."""
 
-    def add(self, epoch: float, line: bytes, *, is_example: bool) -> None:
-        if not self.lowest <= epoch <= self.highest:
+    def add(self, epoch: float, *, is_example: bool) -> None:
+        if epoch != self.latest:
             self.lowest = min(self.lowest, epoch)
             self.highest = max(self.highest, epoch)
+            if is_example or self.first is None:
+                self.latest = epoch
+                self.examples = 0
         if is_example:
-            self._add_example(epoch, line)
-        else:
-            self._add_figures(epoch, line)
-
-    def _add_example(self, epoch: float, line: bytes) -> None:
-        if epoch > self._epoch:
-            self._epoch = epoch
-            self._lines = []
-            self._spool = Spool()
-            self.spooled = []
-        if epoch < self._epoch:
-            return
-
-        self._lines.append(line)
-        if len(self._lines) == ROWS_PER_CHUNK:
-            self._spool.expect(ROWS_PER_CHUNK * (len(self.spooled) + 1))
-            self.spooled.append(partial(self._spool.read, *self._spool.append(b"\n".join(self._lines) + b"\n")))
-            self._lines = []
-
-    def _add_figures(self, epoch: float, line: bytes) -> None:
-        figures = json.loads(line)
-        label = figures.pop("label", None)
-        if label is None:  # a factor of that name
-            label = (figures.get("scenario") or {}).get("label")
-        for name, value in figures.items():
-            key = (label, name)
-            if key not in self._figures or epoch >= self._figures[key][0]:
-                self._figures[key] = (epoch, value)
-
-    def lines(self, metrics: Collection[str]) -> Iterator[bytes]:
-        """The rows that are not spooled. Of the figures, only the space's ``metrics`` can be outcomes."""
-        yield from self._lines
-
-        rows: dict[object, dict[str, object]] = {}
-        for (label, name), (_, value) in self._figures.items():
-            if name in metrics and value is not None:
-                rows.setdefault(label, {"example": WHOLE_SET} if label is None else {"label": label})[name] = value
-        for row in rows.values():
-            yield json.dumps(row).encode()
+            self.first = epoch if self.first is None else self.first
+            self.examples += 1

@@ -11,7 +11,7 @@ from typing import Any
 
 from ..errors import HoneError
 from .epochs import epoch_number
-from .rows import CONVERTERS, MEMBERS, plain, text, yes_or_no
+from .rows import CONVERTERS, MEMBERS, measured, plain, text, yes_or_no
 
 # A column that is named like a field of an outcome is posted automatically. These fields have rules of their own.
 OPT_IN_FIELDS = ("example", "scenario", "label", "prediction", "reward", "reward_spread", "captured_at", "captured_by")
@@ -84,7 +84,8 @@ def lines(
 
     # Encode each column as a whole, and then fill a %-template of the JSON object once per row.
     labels = dict(zip(available, frame.columns))  # the frame's own column labels, which need not be strings
-    columns = [_encode_column(frame[labels[column]], CONVERTERS.get(name, plain)) for name, column in wanted.items()]
+    converters = CONVERTERS | dict.fromkeys(("loss", *metrics), _result)
+    columns = [_encode_column(frame[labels[column]], converters.get(name, plain)) for name, column in wanted.items()]
     columns += [_encode_column(frame[labels[column]], plain) for column in factors.values()]
 
     fields = ",".join(f"{_template_key(name)}:%s" for name in wanted)
@@ -96,6 +97,12 @@ def lines(
     rows = map(template.__mod__, zip(*columns))
     while chunk := list(islice(rows, size)):
         yield "\n".join(chunk).encode().split(b"\n")
+
+
+def _result(value: object) -> object:
+    """Keeps an infinite loss or metric. In a table, NaN is a missing value."""
+    converted = measured(value)
+    return None if converted == "NaN" else converted
 
 
 def _template_key(name: str) -> str:
@@ -115,8 +122,10 @@ def _encode_column(column: Any, convert: Callable[[object], object]) -> Iterator
     # Columns of plain numbers need no JSON encoder. convert is plain for most fields, text for names, which quotes an
     # integer, and yes_or_no for booleans, which must turn 0 and 1 into false and true.
     kinds = set(map(type, values))
-    if kinds <= {float, int, type(None)} and convert is plain:
-        return ("null" if value is None or not isfinite(value) else repr(value) for value in values)
+    if kinds <= {float, int, type(None)} and convert in (plain, _result):
+        return (
+            repr(value) if value is not None and isfinite(value) else json.dumps(convert(value)) for value in values
+        )
     if kinds <= {int} and convert is not yes_or_no:
         template = '"%d"' if convert is text else "%d"
         return map(template.__mod__, values)

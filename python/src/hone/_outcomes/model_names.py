@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 import re
+from urllib.parse import quote
 
 from ..errors import HoneError, Mistake
 
 # The server's rule: a letter, then up to 62 letters, digits, '_', '.' or '-'; a version may begin with any of them.
 VERSION = re.compile(r"[A-Za-z][A-Za-z0-9_.-]{0,62}@[A-Za-z0-9_.-]{1,62}")
+
+
+def path_of(model: str) -> str:
+    """The path of a model version in the API."""
+    line, _, version = model.partition("@")
+    return f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}"
 
 
 def check_version(model: str) -> None:

@@ -103,6 +103,16 @@ def plain(value: object) -> object:
     return plain(scalar)
 
 
+def measured(value: object) -> object:
+    """Like :func:`plain`, but keeps NaN and infinities, by their names. The server knows which columns are results."""
+    if type(value) is not float and callable(getattr(value, "item", None)) and type(value).__name__ not in MISSING:
+        scalar = value.item()  # type: ignore[attr-defined]
+        value = value if hasattr(scalar, "item") else scalar
+    if isinstance(value, float) and not math.isfinite(value):
+        return json.dumps(value)
+    return value if type(value) is float else plain(value)
+
+
 def text(value: object) -> object:
     """Converts a name to text: strings unchanged, integers and paths formatted."""
     if isinstance(value, (os.PathLike, uuid.UUID)):
@@ -140,7 +150,11 @@ def _scenario(value: object) -> object:
     return _convert_fields(value, {})
 
 
-def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[object], object]]) -> dict[str, object]:
+def _convert_fields(
+    members: Mapping[Any, Any],
+    convert: Mapping[str, Callable[[object], object]],
+    default: Callable[[object], object] = plain,
+) -> dict[str, object]:
     """Converts all fields to JSON types. A value that cannot be converted raises an error that names its column."""
     line = {}
     try:
@@ -149,7 +163,7 @@ def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[
             if kind is str or kind is bool:  # a shortcut: these are JSON types already
                 line[str(name)] = value
             else:
-                line[str(name)] = convert.get(name, plain)(value)
+                line[str(name)] = convert.get(name, default)(value)
     except HoneError:  # from a nested scenario; it already names the factor
         raise
     except Exception as error:  # whatever a value's own conversion raises
@@ -168,6 +182,8 @@ _CONVERTERS_BY_TYPE: dict[Any, Callable[[object], object]] = {
 CONVERTERS = {name: _CONVERTERS_BY_TYPE[kind] for name, kind in MEMBERS.items() if kind in _CONVERTERS_BY_TYPE}
 """Converters for particular fields; all others use :func:`plain`."""
 
+_RESULT_CONVERTERS = {name: CONVERTERS.get(name, plain) for name in MEMBERS if name != "loss"}
+
 
 def as_mapping(row: object) -> Mapping[str, Any]:
     """A row's fields. The row may be one of pandas."""
@@ -181,17 +197,17 @@ def as_mapping(row: object) -> Mapping[str, Any]:
     return fields
 
 
-def encode(row: Mapping[str, Any], defaults: Mapping[str, object] | None = None) -> bytes:
+def encode(row: Mapping[str, Any], defaults: Mapping[str, object] | None = None, *, is_result: bool = False) -> bytes:
     """Encodes a row as an NDJSON line. An unsupported value raises a :class:`HoneError` that names the column.
 
-    ``defaults`` fill the fields that the row leaves unknown.
+    ``defaults`` fill the fields that the row leaves unknown. A result keeps a loss or a metric that is not finite.
     """
     # A Sample is sent as its digest. It also names the example, unless the row does.
     sample = row.get("sample")
     if isinstance(sample, Sample):
         row = {"example": sample.example, **row, "sample": sample.digest}
 
-    line = _convert_fields(row, CONVERTERS)
+    line = _convert_fields(row, _RESULT_CONVERTERS, measured) if is_result else _convert_fields(row, CONVERTERS)
     if defaults:
         line |= _convert_fields({name: v for name, v in defaults.items() if line.get(name) is None}, CONVERTERS)
 

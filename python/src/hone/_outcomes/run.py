@@ -14,7 +14,6 @@ from datetime import date
 from functools import partial
 from types import TracebackType
 from typing import Any, NamedTuple, Self
-from urllib.parse import quote
 
 from .._data.provenance import TrainedOn, lessons, named, record_training_data
 from .._http.transport import Transport
@@ -23,12 +22,13 @@ from .._utils.spool import Spool
 from ..dataset import versions_of
 from ..errors import HoneError, Mistake, Unavailable, log
 from ..posting import Batch, Posting
-from .epochs import ROWS_PER_CHUNK, LastEpoch, epoch_number, names_example, single_epochs, with_epoch
+from .epochs import Progress, epoch_number, names_example, single_epochs, with_epoch
 from .frame import epochs_of, lines
-from .model_names import check_version
+from .model_names import check_version, path_of
 from .process_group import Siblings
 from .rows import as_mapping, encode, is_frame
 from .score_rows import Scored, score_chunks, score_line
+from .training import Training, description, ending
 
 __all__ = ["Run"]
 
@@ -36,6 +36,8 @@ __all__ = ["Run"]
 FLUSH_TIMEOUT = 10.0  # seconds to flush a run that was never closed, and the least patience when sealing
 MAX_OPEN_BATCHES = 16  # batches filled at once, one per task and evaluation set
 DEFAULT_BATCH = 1_000
+MAX_SPOOLED_ROWS = 10_000_000  # of epochs that wait in a temporary file during an outage
+RANKS_PATIENCE = 5.0  # seconds after which a rank warns that the others have not finished
 TABLE_ROWS_PER_POST = 10_000
 SCORES_PER_POST = 50_000  # many, because the server looks their samples up in one scan
 
@@ -46,6 +48,7 @@ class BatchKey(NamedTuple):
     task: str
     eval_set: str
     epochs: bool = False
+    observes: bool = True
 
 
 def _capture_fields(captured_at: str | date | None, captured_by: str | None) -> dict[str, object]:
@@ -64,13 +67,19 @@ class Run(Posting):
 
     A row is a dict with the fields of an :class:`Outcome`: a ``sample``, or an ``example`` and its ``scenario``;
     ``correct``, or the ``task``'s metrics that determine it; and any optional fields. Scalars of numpy, torch and
-    pandas are unwrapped; NaN, NaT, pandas.NA and infinities mean unknown. :meth:`log_frame` takes a whole table, and
-    :meth:`log_scores` the scores of training samples.
+    pandas are unwrapped; NaN, NaT and pandas.NA mean unknown. An infinite loss or metric counts as the worst value, and
+    so does NaN if nothing else judges the example. :meth:`log_frame` takes a whole table, and :meth:`log_scores` the
+    scores of training samples.
 
     **Log every epoch** by putting the block around the training, and giving each row an ``epoch``. Such a row is an
     example's outcome, or has any numbers, as in ``{"epoch": 3, "accuracy": 0.8}``. These rows form the SQL view
-    ``epochs``; they do not steer, and raise no alert. When the block ends, each evaluation set's last epoch becomes the
-    model's outcomes, unless you have logged rows without an epoch for that set, as for the best checkpoint.
+    ``epochs``; they do not steer, and raise no alert. When the block ends, the server makes each evaluation set's last
+    epoch the model's outcomes, whichever process has logged it. :meth:`keep` names another epoch, and rows without an
+    epoch take its place. A row that is rejected in any other epoch only causes a warning.
+
+    **The block is a training**, for which its round waits. The server records its state, its ``parameters`` and the
+    link to its ``tracker``. An exception fails the training. :meth:`close`, ``SystemExit`` and a killed process
+    interrupt it, and a Run of the same ``model`` resumes it. Of several versions on one round, the best steers.
 
     Leaving the block seals the model version: its outcomes are complete, and the campaigns that learn from it proceed.
     Only this step waits for the server and may raise, so save your model before it. It waits as long as the server
@@ -120,7 +129,7 @@ class Run(Posting):
     warning, so create one Run per process.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0915 (it only sets attributes)
         self,
         server: str | None = None,
         *,
@@ -139,6 +148,8 @@ class Run(Posting):
         observed_by: str = "",
         captured_at: str | date | None = None,
         captured_by: str | None = None,
+        parameters: Mapping[str, Any] | None = None,
+        tracker: str = "",
     ) -> None:
         check_version(model)
         merges_batches = batch is None and not run  # a named run must repeat the batches of an earlier process
@@ -184,14 +195,18 @@ class Run(Posting):
         self._thread: threading.Thread | None = None
         self._log_at_end: list[Callable[[], None]] = []  # each logs the last evaluations of a trainer's callback
 
-        # Epochs. Their rows are counted apart, because the seal does not include them.
+        # The training. Rows with an epoch are counted apart, because the request to seal does not include them.
+        self._description = description(parameters, tracker)
+        self._training: Training | None = None
+        self._is_interrupted: Callable[[], bool] = bool  # whether a trainer's callback has seen a preemption
+        self._best_epoch: float | None = None
         self._epoch_rows = 0
-        self._dropped_epoch_rows = 0
-        self._last_epochs: dict[BatchKey, LastEpoch] = {}
+        self._spooled_epoch_rows = 0
+        self._progress: dict[BatchKey, Progress] = {}
         self._logged_sets: set[BatchKey] = set()  # the keys of all batches so far
 
         self._recorded = False  # whether the training data has been recorded
-        self._failed = False  # whether the block ended in an exception
+        self._error: BaseException | None = None  # the exception that has ended the block
         self._sealed = False
         self._reported = False  # whether the server has this run's row count, which a sibling leaves to the last one
         self._warned_of_drop = False
@@ -204,6 +219,8 @@ class Run(Posting):
         has_no_rank = rank is None and ranks is None and self._ranks.of == 1
         self._siblings = Siblings.join(self._client.server, model) if has_no_rank else None
         self._detect_process_group()
+        if self._description:
+            self._begin_training()
 
     def log(
         self,
@@ -380,6 +397,16 @@ class Run(Posting):
 
         return batches, missing, len(distinct) == 1
 
+    def keep(self, epoch: float) -> None:
+        """Names the epoch whose model the job keeps, such as its best checkpoint's. That epoch becomes the outcomes.
+
+        Call it again after a restart. In a distributed job, one rank suffices.
+
+        >>> run.keep(best_epoch)                                                # doctest: +SKIP
+        """
+        self._best_epoch = epoch_number(epoch)
+        self._begin_training()
+
     def flush(self, timeout: float = 60.0) -> None:
         """Waits until all logged rows are acknowledged or rejected.
 
@@ -396,7 +423,7 @@ class Run(Posting):
                 self._enqueue_batch(next(iter(self._open_batches)), bounded=False)
 
             # With ``extend``, each response of the server restarts the timeout.
-            delivered = self._wait(lambda: not self._queue, timeout, extend=not self._failed)
+            delivered = self._wait(lambda: not self._queue, timeout, extend=self._error is None)
             if not delivered:
                 raise Unavailable(
                     f"{self._queued_rows} of {self.rows + self._epoch_rows} rows"
@@ -406,7 +433,7 @@ class Run(Posting):
                 )
 
     def close(self, timeout: float = 60.0) -> None:
-        """Flushes and stops posting, without sealing. Raises if a row was dropped or rejected.
+        """Flushes and stops posting, without sealing: the training is interrupted. Raises if a row was lost.
 
         >>> run.close()                                                         # doctest: +SKIP
         """
@@ -418,6 +445,7 @@ class Run(Posting):
         finally:
             if self._siblings:
                 self._siblings.leave()
+            self._abandon_training(self._error)
 
         self._record_training_data(FLUSH_TIMEOUT)
         self._raise_if_incomplete()
@@ -445,14 +473,20 @@ class Run(Posting):
                 self._finish_posting(timeout)
             if rows is None:
                 self._raise_if_incomplete()
-        except HoneError:
+        except HoneError as error:
             if siblings:
                 siblings.leave()
+            self._abandon_training(None if isinstance(error, Unavailable) else error)
             raise
 
+        was_sealed = self._end_training(patience)
         self._record_training_data(patience)
 
-        if self._late and rows is None:  # the server has acknowledged every row, and late results need no seal
+        if was_sealed and self._epoch_rows and not self.rows:
+            log.warning(
+                "%s was already sealed, and keeps its outcomes. Another model needs another version", self.model
+            )
+        if rows is None and (self._late or (was_sealed and not self.rows)):  # late results need no seal
             if siblings:
                 siblings.leave()
             self._sealed = True
@@ -477,6 +511,9 @@ class Run(Posting):
             response = self._post_seal(share, ranks if rows is None else None, patience)
 
         self._sealed = True
+        final_examples = sum(last.examples for key, last in self._progress.items() if key not in self._logged_sets)
+        self.rows += final_examples
+        self.posted += final_examples
         if shares:
             self._reported = True
             self._warn_about_seal(response)
@@ -484,33 +521,42 @@ class Run(Posting):
     def _finish_posting(self, timeout: float) -> None:
         """Posts the remaining rows, and stops."""
         try:
-            while self._log_at_end and not self._failed:
+            while self._log_at_end and self._error is None and not self._is_interrupted():
                 self._log_at_end.pop(0)()
             self.flush(timeout)
-            if self._last_epochs and not self._failed:
-                self._log_last_epochs()
-                self.flush(timeout)
         finally:
             self._stop()
 
-    def _log_last_epochs(self) -> None:
-        """Logs the last epoch of each set as the finished model's outcomes, unless the set has others."""
-        with self._changed:
-            sets = self._last_epochs.values()
+    def _begin_training(self) -> None:
+        """Starts the heartbeats. A run of a deployed model is no training."""
+        if self._training is None and not (self._closed or self._default_capture or isinstance(self, SealedRun)):
+            datasets = partial(lessons.so_far, self._eval_set) if self._trained_on is None else self._trained_on.copy
+            self._training = Training(self._client, self.space, self.model, self._description, datasets)
+            atexit.register(self._at_exit)
+
+    def _end_training(self, patience: float) -> bool:
+        """Tells the server what it needs for the seal. Returns whether the version is already sealed."""
+        if self._training is None:
+            return False
+        if self._progress:
+            sets = self._progress.values()
             single_epochs.note(self.model, min(last.lowest for last in sets), max(last.highest for last in sets))
 
-            for key, last in self._last_epochs.items():
-                if key in self._logged_sets:
-                    continue
-                for read in last.spooled:
-                    places = range(self.rows, self.rows + ROWS_PER_CHUNK)
-                    self._queue.append(Batch(array("Q", places), [], key.task, key.eval_set, spooled=[read]))
-                    self.rows += ROWS_PER_CHUNK
-                if rows := list(last.lines(self._metrics.get(key.task, ()))):
-                    self._enqueue_rows(key, rows)
+        # A server that cannot derive outcomes from epochs lacks this route too, so its error must reach the user.
+        fields = {} if self._best_epoch is None else {"best_epoch": self._best_epoch}
+        if fields or self._epoch_rows or not self.rows:
+            return bool(self._training.end(fields, patience)["sealed"])
+        if self._training.stop():
+            with suppress(HoneError):
+                self._training.end({}, patience)
+        return False
 
-            self._last_epochs = {}
-            self._changed.notify_all()
+    def _abandon_training(self, error: BaseException | None) -> None:
+        """Tells the server that the training has failed or is interrupted. Without that, its silence does."""
+        if self._training:
+            fields = {} if self._best_epoch is None else {"best_epoch": self._best_epoch}
+            with suppress(HoneError):
+                self._training.end(ending(error) | fields, patience=0)
 
     def _record_training_data(self, patience: float) -> None:
         """Records what the model was trained on. A failure is logged, and does not prevent sealing."""
@@ -543,9 +589,7 @@ class Run(Posting):
         elif ranks:
             body.update(job=self._process_id)  # the server then drops this run's own repeats too
 
-        line, _, version = self.model.partition("@")
-        path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/seal"
-        response: dict[str, Any] = self._client.post(path, body, patience=patience)
+        response: dict[str, Any] = self._client.post(f"{path_of(self.model)}/seal", body, patience=patience)
         return response
 
     def _warn_about_seal(self, sealed: dict[str, Any]) -> None:
@@ -557,7 +601,8 @@ class Run(Posting):
                 self.model,
             )
 
-        if self._epoch_rows and sealed.get("sealed") and not (sealed.get("rows") or self.scores):
+        is_empty = sealed.get("sealed") and not (sealed.get("rows") or self.scores)
+        if self._epoch_rows and is_empty and not sealed.get("warning"):
             log.warning(
                 "%s has a learning curve but no outcomes, so no campaign can learn where it fails: "
                 "log a row for each example too, at least in the last epoch",
@@ -565,7 +610,7 @@ class Run(Posting):
             )
 
         waits = sealed.get("waits_for")
-        if waits:
+        if waits and self._are_ranks_overdue():
             log.warning(
                 "%s will be sealed once the other ranks have posted: %s. If only rank %d evaluates, "
                 "create its Run with ranks=1",
@@ -581,14 +626,25 @@ class Run(Posting):
         for line in sealed.get("warning", "").splitlines():
             log.warning("%s: %s", self.model, line)
 
+    def _are_ranks_overdue(self) -> bool:
+        """Waits briefly for the seal by another rank. Only ranks that a launcher has started end together."""
+        deadline = time.monotonic() + (RANKS_PATIENCE if self._explicit_ranks == (None, None) else 0)
+        while time.monotonic() < deadline:
+            time.sleep(0.1)
+            with suppress(HoneError):
+                if any(model["sealed"] for model in self._client.get("/v1/models", {"model": self.model})["models"]):
+                    return False
+        return True
+
     def __enter__(self) -> Self:
+        self._begin_training()
         return self
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if kind is not None:
-            self._failed = True  # an interrupted job must not wait for a long queue
+        if kind is not None or self._is_interrupted():
+            self._error = error  # a job that is ending must not wait for a long queue
             try:
                 self.close(FLUSH_TIMEOUT)
             except HoneError as close_error:
@@ -631,6 +687,7 @@ class Run(Posting):
         return self._default_capture | _capture_fields(captured_at, captured_by)
 
     def _add_row(self, row: object, key: BatchKey, capture: Mapping[str, object], epoch: float | None) -> None:
+        number = None
         try:
             fields = as_mapping(row)
             if "epoch" in fields:
@@ -638,22 +695,25 @@ class Run(Posting):
                 stated = fields.pop("epoch")
                 epoch = epoch if stated is None else stated
             number = None if epoch is None else epoch_number(epoch)
-            line = encode(fields, capture)
+            line = encode(fields, capture, is_result=True)
 
             with self._changed:
                 self._add_line(line, key, number, is_example=number is None or names_example(fields))
         except Exception as error:  # includes errors from a value's own conversion
-            self._reject_rows(1, error)
+            self._reject_rows(1, error, key, number)
 
     def _add_line(
         self, line: bytes, key: BatchKey, epoch: float | None, *, is_example: bool, bounded: bool = True
     ) -> None:
         """Appends an encoded row to its open batch, with the lock held. If too many are open, the oldest is queued."""
         if epoch is not None:
-            last = self._last_epochs.get(key) or self._last_epochs.setdefault(key, LastEpoch())
-            last.add(epoch, line, is_example=is_example)
+            progress = self._progress_of(key)
+            progress.add(epoch, is_example=is_example)
             line = with_epoch(line, epoch)
-            key = BatchKey(key.task, key.eval_set, epochs=True)
+            observes = bool(self._observer) and progress.first in (None, epoch)
+            if self._observer and not observes and (first := key._replace(epochs=True)) in self._open_batches:
+                self._enqueue_batch(first, bounded=bounded)  # the epochs must keep their order
+            key = BatchKey(key.task, key.eval_set, epochs=True, observes=observes)
 
         # While this thread waits for queue space, another may open a batch or close the run.
         while not self._closed and key not in self._open_batches and len(self._open_batches) >= MAX_OPEN_BATCHES:
@@ -663,7 +723,7 @@ class Run(Posting):
 
         batch = self._open_batches.get(key)
         if batch is None:
-            batch = Batch([], [], key.task, key.eval_set, epochs=key.epochs)
+            batch = Batch([], [], key.task, key.eval_set, epochs=key.epochs, observes=key.observes)
             self._open_batches[key] = batch
             self._logged_sets.add(key)
 
@@ -676,6 +736,12 @@ class Run(Posting):
             self.rows += 1
         if len(batch.rows) >= self._batch_size:
             self._enqueue_batch(key, bounded=bounded)
+
+    def _progress_of(self, key: BatchKey) -> Progress:
+        if key not in self._progress:
+            self._progress[key] = Progress()
+            self._begin_training()
+        return self._progress[key]
 
     def _enqueue_rows(self, key: BatchKey, rows: list[bytes]) -> None:
         """Queues outcomes as one batch, with the lock held, however full the queue is."""
@@ -703,17 +769,25 @@ class Run(Posting):
             self._thread.start()
         return True
 
-    def _reject_rows(self, rows: int, cause: Exception) -> None:
+    def _reject_rows(
+        self, rows: int, cause: Exception, key: BatchKey | None = None, epoch: float | None = None
+    ) -> None:
         """Counts rows that cannot be posted, and records their position and the error."""
         error = cause if isinstance(cause, HoneError) else HoneError(f"{type(cause).__name__}: {cause}")
         with self._changed:
-            first = self.rows + 1
-            self.rows += rows
+            if key and epoch is not None:
+                self._progress_of(key).add(epoch, is_example=False)
+                self._epoch_rows += 1
+                location = f"epoch row {self._epoch_rows} of the run"
+            else:
+                first = self.rows + 1
+                self.rows += rows
+                location = f"row {first} of the run" if rows == 1 else f"rows {first} to {self.rows} of the run"
 
-            location = f"row {first} of the run" if rows == 1 else f"rows {first} to {self.rows} of the run"
             mistakes = [replace(m, field=f"{location}, column {m.field}") for m in error.mistakes]
             mistakes = mistakes or [Mistake(location, error.detail)]
-            self._record_rejection(rows, HoneError(str(mistakes[0]), mistakes=mistakes))
+            epochs = () if epoch is None else (epoch,)
+            self._record_rejection(rows, HoneError(str(mistakes[0]), mistakes=mistakes), epochs=epochs)
 
     def _enqueue_batch(self, key: BatchKey, *, bounded: bool = True) -> None:
         """Queues an open batch. If ``bounded``, waits for queue space, and drops the batch on timeout."""
@@ -723,13 +797,10 @@ class Run(Posting):
             return bounded and self._queued_rows + len(batch.rows) > self._queue_limit
 
         # Once rows have been dropped, the version is incomplete anyway, so training is not held up again.
-        if not (self.dropped or (batch.epochs and self._dropped_epoch_rows)):
+        if not (self.dropped or (batch.epochs and self._spooled_epoch_rows and self._last_error)):
             self._wait(lambda: not full(), self._block_timeout)
 
-        if batch.epochs and full():  # the last epoch is kept, so the version can still be sealed
-            if not self._dropped_epoch_rows:
-                log.warning("epochs of %s are dropped, because the server is down or slow", self.model)
-            self._dropped_epoch_rows += len(batch.rows)
+        if batch.epochs and full() and not self._closed and self._spool_epochs(batch):
             return
 
         if self._closed or full():
@@ -741,6 +812,23 @@ class Run(Posting):
         self._queue.append(batch)
         self._queued_rows += len(batch.rows)
         self._changed.notify_all()
+
+    def _spool_epochs(self, batch: Batch) -> bool:
+        """Queues a batch whose rows wait in a temporary file. Returns False if there is no room for them."""
+        if not self._spooled_epoch_rows:
+            log.warning("epochs of %s wait in a temporary file, because the server is down or slow", self.model)
+        self._spooled_epoch_rows += len(batch.rows)
+        if self._spooled_epoch_rows > MAX_SPOOLED_ROWS:
+            return False
+
+        self._spool.expect(self._spooled_epoch_rows)
+        try:
+            read = partial(self._spool.read, *self._spool.append(batch.body()))
+        except HoneError:  # the disk is full
+            return False
+        self._queue.append(replace(batch, places=array("Q", batch.places), rows=[], spooled=[read]))
+        self._changed.notify_all()
+        return True
 
     def _warn_drop(self, why: str) -> None:
         if not self._warned_of_drop:
@@ -756,25 +844,30 @@ class Run(Posting):
             log.warning("outcomes of %s are dropped: the run is another process's; create one in each", self.model)
 
     def _raise_if_incomplete(self) -> None:
-        """Raises if any row or score was rejected or not posted."""
-        first = self._first_rejection
+        """Raises if a row or a score was not posted, or was rejected, unless it belongs to an early epoch."""
+        latest = [progress.latest for key, progress in self._progress.items() if key not in self._logged_sets]
+        finals = latest if self._best_epoch is None else [self._best_epoch]
+        first = self._first_rejection or next(filter(None, map(self._rejected_epochs.get, finals)), None)
         if first:
             logged = self.rows + self.scores + self._epoch_rows
             counted = str(self.posted) if self._ranks.of == 1 else "N, as many as all ranks have posted"
             rest = f"; the other {self.posted} count: seal(rows={counted}) seals the version with them alone"
-            if self.scores:
+            if self._progress and not self.posted:
+                rest = "; seal(rows=0) seals the version with the other rows of its final epoch"
+            elif self.scores:
                 rest = f"; {self.posted} rows and {self.posted_scores} scores count: seal(rows={counted}) seals them"
 
             raise HoneError(
                 f"{self.refused} of {logged} rows of {self.model} were rejected: {first.detail}"
-                + (rest if self.posted or self.posted_scores else ""),
+                + (rest if self.posted or self.posted_scores or self.refused < self._epoch_rows else ""),
                 status=first.status,
                 mistakes=first.mistakes,
             )
 
-        if self.posted < self.rows:
+        if self.posted < self.rows or self.dropped:
+            lost = max(self.rows - self.posted, self.dropped)
             raise HoneError(
-                f"{self.rows - self.posted} of {self.rows} rows were not posted ({self.dropped} dropped, "
+                f"{lost} of {self.rows + self._epoch_rows} rows were not posted ({self.dropped} dropped, "
                 "because the server was down or slow); log them all again in a new Run: every example counts once"
             )
         if self.posted_scores < self.scores:

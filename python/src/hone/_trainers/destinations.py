@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import sys
 import tempfile
 import time
 import uuid
@@ -14,20 +15,28 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
+from typing import Any
 from urllib.parse import quote
 
+from .._data.provenance import lessons
 from .._http.transport import Transport
 from .._outcomes.run import Run, SealedRun
-from ..errors import HoneError
+from .._outcomes.training import Training, ending
+from ..errors import HoneError, log
 from .figures import Evaluation
 from .outbox import Sets, Version, outbox
 from .sets import HELD_OUT, ROLES, TRAIN, History, Note, Result
 
 TEST_SUFFIX = ".test"
+# The files by which a copy of a callback, in another process, tells a run about its training.
+INTERRUPTED = "training.interrupted"
+RESUMED = "training.resumed"
 
 
 class Destination:
     """Receives evaluations, without waiting for a server. This class discards them."""
+
+    takes_examples = False
 
     def load(self, history: History) -> History:
         """Returns the history with what other processes and callbacks have saved."""
@@ -45,8 +54,19 @@ class Destination:
         ``epoch`` is None unless the model is still being trained. A test has no validation set.
         """
 
+    def begin_training(self, resumed: str) -> str:
+        """Returns the model version of a training that begins. ``resumed`` is that of a checkpoint, or empty."""
+        return resumed
+
+    def keep(self, epoch: float) -> bool:  # noqa: ARG002
+        """Names the epoch of the finished model. Returns False if its evaluations must be added again instead."""
+        return False
+
     def end_training(self) -> None:
         """Declares that the last epoch's model is the finished one."""
+
+    def abandon_training(self, error: BaseException | None) -> None:
+        """Declares that the training has failed, or is interrupted."""
 
     def at_exit(self, commit: Callable[[], None]) -> None:
         """Takes a function that commits, in case no further evaluation follows."""
@@ -56,37 +76,70 @@ class Destination:
 class ModelLine(Destination):
     """Makes a sealed version of each finished model, with the learning curve of its training."""
 
+    takes_examples = True
+
     server: str | None
     space: str
     line: str
+    version: str
+    """The user's name for the version of the first training, or empty."""
     task: str
-    trained_on: list[str]
-    _sets: Sets = field(default_factory=dict)
+    trained_on: list[str] | None
+    description: dict[str, Any]
+    _evaluations: dict[str, Evaluation] = field(default_factory=dict)
     _last_sets: Sets = field(default_factory=dict)  # of the line's last version
     _last_step: int = -1
-    _training: str = ""  # the version that the current training leads to
-    _last_epochs: dict[str, Sets] = field(default_factory=dict)  # its latest results, by line
+    _data: list[str] = field(default_factory=list)  # the training data of the last model
+    _finished: set[str] = field(default_factory=set)  # the versions of its trainings
+
+    # The current training.
+    _training: str = ""  # the version that it leads to
+    _open_lines: set[str] = field(default_factory=set)  # those in which that version awaits its seal
+    _diverged: dict[str, bool] = field(default_factory=dict)  # whether the last evaluation has, by set
+    _best_epoch: float | None = None
+    _record: Training | None = None
+
+    def __getstate__(self) -> dict[str, Any]:
+        return vars(self) | {"_record": None}
+
+    def begin_training(self, resumed: str) -> str:
+        self.abandon_training(None)
+        line, _, resumed = resumed.partition("@")
+        resumed = resumed if line == self.line and resumed not in self._finished else ""
+        self._training = self.version or resumed or _new_version()
+        self._open_lines = {self.line} if resumed or self.version else set()  # it may have no epoch left
+        self.version = ""
+        self._last_sets = {}
+        datasets = partial(lessons.so_far, "") if self.trained_on is None else self.trained_on.copy
+        model = f"{self.line}@{self._training}"
+        self._record = Training(Transport(self.server), self.space, model, self.description, datasets)
+        outbox.at_exit(self._abandon_at_exit)
+        return model
 
     def add(self, eval_set: str, evaluation: Evaluation) -> None:
-        for sets in self._last_epochs.values():  # if this model has diverged, no earlier one stands in for it
-            sets.pop(eval_set, None)
-        self._sets[eval_set] = evaluation.rows()
+        self._evaluations[eval_set] = evaluation
 
     def commit(self, step: int, epoch: float | None, *, is_test: bool) -> None:
-        sets = self._sets
-        if not sets:
+        evaluations = self._evaluations
+        self._evaluations = {}
+        if not evaluations:
             return
-        self._sets = {}
 
         # Any sealed version of the line would begin a round, and a test would hide the validation that steers it.
         line = self.line + TEST_SUFFIX if is_test else self.line
         if epoch is not None:
-            self._training = self._training or _new_version()
-            self._last_step = step
-            self._last_epochs.setdefault(line, {}).update(sets)
+            sets = {name: [*evaluation.figures(), *evaluation.examples] for name, evaluation in evaluations.items()}
+            if not self._training:
+                self.begin_training("")
             self._post(f"{line}@{self._training}", sets, epoch)
+            self._open_lines.add(line)
+            self._last_step = step
+            if not is_test:
+                self._last_sets |= {name: rows for name, rows in sets.items() if evaluations[name].is_finite()}
+                self._diverged |= {name: not evaluation.is_finite() for name, evaluation in evaluations.items()}
             return
 
+        sets = {name: evaluation.rows() for name, evaluation in evaluations.items()}
         if not is_test:
             is_further_set = step == self._last_step and sets.keys().isdisjoint(self._last_sets)
             sets = self._last_sets | sets if is_further_set else sets
@@ -94,20 +147,51 @@ class ModelLine(Destination):
             self._last_step = step
 
         # A trainer may evaluate its best checkpoint before it ends. That is then the finished model.
-        ends_training = self._last_epochs.pop(line, None) is not None
-        version = self._training if ends_training else f"{_new_version()}.{step}"
-        self._post(f"{line}@{version}", sets)
+        if line in self._open_lines:
+            self._finish(line, sets)
+        else:
+            self._post(f"{line}@{self.version or f'{_new_version()}.{step}'}", sets)
+
+    def keep(self, epoch: float) -> bool:
+        self._best_epoch = epoch
+        self._diverged = {}
+        return True
 
     def end_training(self) -> None:
-        for line, sets in self._last_epochs.items():
-            if sets:
-                self._post(f"{line}@{self._training}", sets)
-        self._last_sets = self._last_epochs.get(self.line, self._last_sets)
-        self._last_epochs = {}
-        self._training = ""
+        if any(self._diverged.values()) and self.line in self._open_lines:
+            self.abandon_training(HoneError("its last metrics are not finite: it may have diverged"))
+            log.warning("the last metrics of %s are not finite, so its training counts as failed", self.line)
+        for line in sorted(self._open_lines):
+            self._finish(line, {})
+        self.abandon_training(HoneError("it has ended without an evaluation"))
 
-    def _post(self, model: str, sets: Sets, epoch: float | None = None) -> None:
-        outbox.put(Version(Transport(self.server), self.space, model, self.task, self.trained_on, sets, epoch))
+    def abandon_training(self, error: BaseException | None) -> None:
+        if self._record:
+            self._post(f"{self.line}@{self._training}", {}, report=self._record.stop() | ending(error))
+        self._record = None
+        self._training = ""
+        self._open_lines = set()
+        self._diverged = {}
+        self._best_epoch = None
+
+    def _abandon_at_exit(self) -> None:
+        self.abandon_training(getattr(sys, "last_value", None))  # Hugging Face has no hook for an exception
+
+    def _finish(self, line: str, sets: Sets) -> None:
+        """Seals the training's version. The server takes the outcomes that ``sets`` lacks from the epochs."""
+        report = {} if self._best_epoch is None or line != self.line else {"best_epoch": self._best_epoch}
+        if self._record and line == self.line:
+            report |= self._record.stop()
+            self._record = None
+        self._open_lines.discard(line)
+        self._finished.add(self._training)
+        self._post(f"{line}@{self._training}", sets, report=report)
+
+    def _post(self, model: str, sets: Sets, epoch: float | None = None, report: dict[str, Any] | None = None) -> None:
+        is_trained_now = epoch is None and model == f"{self.line}@{self._training}"
+        if is_trained_now or (epoch is None and not self._data):
+            self._data = lessons.of(model, "", said=self.trained_on)
+        outbox.put(Version(Transport(self.server), self.space, model, self.task, self._data, sets, epoch, report))
 
     def at_exit(self, commit: Callable[[], None]) -> None:
         outbox.at_exit(commit)
@@ -194,11 +278,13 @@ class EndOfRun(Folder):
 
     def __init__(self, run: Run, task: str) -> None:
         super().__init__(Path(tempfile.mkdtemp(prefix="hone-evaluations-")))
+        self.takes_examples = not os.environ.get("HONE_ARM")  # an experiment's verdict is that of the figures
         self._task = task or None
         self._curve = (run._client.server, run.space, run.model, task or run._task)  # a pickle holds no credentials
         self._sets: Sets = {}
         weakref.finalize(run, shutil.rmtree, self.folder, ignore_errors=True)
         run._log_at_end.append(partial(self._log, run))
+        run._is_interrupted = (self.folder / INTERRUPTED).exists
 
     def save(self, history: History) -> None:
         if not self.folder.exists():
@@ -206,8 +292,17 @@ class EndOfRun(Folder):
         super().save(history)
 
     def add(self, eval_set: str, evaluation: Evaluation) -> None:
-        if evaluation.is_finite():
-            self._sets[eval_set] = evaluation.rows()
+        self._sets[eval_set] = [*evaluation.figures(), *evaluation.examples]
+
+    def begin_training(self, resumed: str) -> str:
+        (self.folder / INTERRUPTED).unlink(missing_ok=True)
+        if resumed == self._curve[2]:
+            (self.folder / RESUMED).touch()
+        return self._curve[2]
+
+    def abandon_training(self, error: BaseException | None) -> None:
+        if error is None and self.folder.exists():  # an exception reaches the run's block
+            (self.folder / INTERRUPTED).touch()
 
     def commit(self, step: int, epoch: float | None, *, is_test: bool) -> None:  # noqa: ARG002
         sets = self._sets
@@ -218,7 +313,9 @@ class EndOfRun(Folder):
 
     def _log(self, run: Run) -> None:
         files = [file for file in self.folder.glob("*") if not file.suffix]
-        if not files and run._ranks.number == 0 and not run._log_at_end:  # a later callback may have replaced it
+        has_epochs = (self.folder / RESUMED).exists()  # of an earlier process, from which the server takes the last
+        is_replaced = bool(run._log_at_end)  # by a later callback
+        if not (files or has_epochs or is_replaced) and run._ranks.number == 0:
             run._reject_rows(1, HoneError("the trainer reported no evaluation with the callback's metrics"))
 
         for file in files:

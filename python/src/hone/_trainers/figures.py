@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .._outcomes.epochs import WHOLE_SET
+from .._outcomes.rows import measured
 from ..errors import HoneError
 
 SET_MARK = re.compile(r"^(val|valid|validation|eval|test)[_/.]|[_/.](val|valid|validation|eval|test)$", re.IGNORECASE)
@@ -22,6 +23,7 @@ class Evaluation:
 
     whole: dict[str, float] = field(default_factory=dict)
     by_class: dict[str, dict[str, float]] = field(default_factory=dict)
+    examples: list[dict[str, Any]] = field(default_factory=list, compare=False)
 
     def is_finite(self) -> bool:
         return all(map(math.isfinite, self.whole.values()))
@@ -30,9 +32,13 @@ class Evaluation:
         """The outcomes to post. Raises if a metric of the whole set is not finite."""
         if not self.is_finite():
             raise HoneError(f"its metrics are {self.whole}: the training may have diverged")
+        return [*self.figures(), *self.examples]
 
+    def figures(self) -> list[dict[str, Any]]:
+        """The rows of the whole set and of its classes."""
         rows = [{"label": label, **metrics} for label, metrics in self.by_class.items()]
-        return [{"example": WHOLE_SET, **self.whole}, *rows] if self.whole else rows
+        whole = {name: measured(value) for name, value in self.whole.items()}
+        return [{"example": WHOLE_SET, **whole}, *rows] if whole else rows
 
 
 def select(figures: Mapping[str, Any], metrics: Mapping[str, str], classes: Sequence[str]) -> Evaluation:

@@ -7,15 +7,17 @@ import re
 import weakref
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from .data import Data, data_in, data_of
+from .examples import Examples, fixed_set_of, is_scores
 from .figures import SET_MARK
 from .reporter import Reporter, never_raising
 from .sets import HELD_OUT, TRAIN, VALIDATION
+from .signals import Preemption
 
 __all__ = ["HELD_OUT", "VALIDATION", "Reporter", "install"]  # a released module keeps the names that have moved
 
@@ -29,6 +31,12 @@ class Hooks:
 
     def __init__(self, reporter: Reporter) -> None:
         self._reporter = reporter
+        self._saved: dict[str, Any] = {}  # what a checkpoint holds about the training
+
+    def _begin_training(self, checkpoint: Mapping[str, Any], length: list[Any]) -> None:
+        """A checkpoint's training continues if it is as long. A longer one begins with a finished model."""
+        resumed = checkpoint.get("version", "") if checkpoint.get("length") == length else ""
+        self._saved = {"version": self._reporter.begin_training(resumed), "length": length}
 
 
 class TransformersHooks(Hooks):
@@ -37,6 +45,8 @@ class TransformersHooks(Hooks):
     trainer: Callable[[], Any] | None = None
     """A weak reference, which is used once the script has finished setting the trainer up."""
     _is_training = False
+    _preemption: Preemption | None = None
+    _examples: Examples | None = None
     _awaited: Sequence[str] = ()  # the prefixes that the current model still lacks
 
     def __init__(self, reporter: Reporter) -> None:
@@ -61,9 +71,32 @@ class TransformersHooks(Hooks):
     def on_train_begin(self, _args: Any, state: Any, _control: Any, **_context: Any) -> None:
         self._is_training = True
         self._log = [(row, None) for row in getattr(state, "log_history", ())]  # it may resume after its best model
+        if state.is_world_process_zero:
+            stored = getattr(state, "stateful_callbacks", {})  # each checkpoint has it
+            self._begin_training(stored.get("hone", {}), [getattr(state, "max_steps", 0)])
+            stored["hone"] = self._saved
+            self._preemption = Preemption()
+
+    def observe(self, compute_loss: Callable[..., Any], model: Any, inputs: Any, *more: Any, **options: Any) -> Any:
+        """Stands in for the trainer's compute_loss, because no hook has a batch or its outputs."""
+        if model.training or not options.get("return_outputs"):
+            return compute_loss(model, inputs, *more, **options)
+
+        batch = dict(inputs)  # the trainer may take the labels out
+        loss, outputs = compute_loss(model, inputs, *more, **options)
+        self._examples = self._examples or self._reporter.new_examples()
+        if self._examples:
+            self._examples.add(batch, outputs)
+        return loss, outputs
 
     def on_train_end(self, args: Any, state: Any, _control: Any, **context: Any) -> None:
         self._is_training = False
+        if self._preemption:
+            self._preemption.stop()
+            if self._preemption.is_announced and state.global_step < state.max_steps:
+                self._reporter.abandon_training()
+                return
+
         if state.is_world_process_zero and args.load_best_model_at_end and state.best_model_checkpoint:
             self._add_best_model(state, context.get("model"))
         self._reporter.end_training()
@@ -76,12 +109,19 @@ class TransformersHooks(Hooks):
             if evaluations[-1][0]["step"] == step:
                 return
 
+            epoch = next((row.get("epoch") for row, _ in evaluations if row["step"] == step), None)
+            if epoch is not None and self._reporter.destination.keep(epoch):
+                return
+
             for row, data in evaluations:
                 if row["step"] == step:
                     self._add(row, data or self._sets[_prefix_of(row)], model, step)
             self._reporter.commit(state.global_step)
 
     def on_evaluate(self, _args: Any, state: Any, _control: Any, metrics: Mapping[str, Any], **context: Any) -> None:
+        classes = _classes_of(context.get("model"))
+        examples = self._reporter.outcomes(self._examples, context.get("eval_dataloader"), metrics, classes)
+        self._examples = None
         if not state.is_world_process_zero:
             return
 
@@ -100,7 +140,8 @@ class TransformersHooks(Hooks):
             prefixes = list(self._sets)
             self._awaited = prefixes[prefixes.index(prefix) + 1 :] if prefix in prefixes else ()
 
-            self._add(metrics, data, context.get("model"), state.global_step)
+            fixed_set = fixed_set_of(context.get("eval_dataloader"))
+            self._add(metrics, data, context.get("model"), state.global_step, examples=examples, fixed_set=fixed_set)
             if not self._awaited:
                 commit()
             elif not self._is_training:
@@ -115,24 +156,35 @@ class TransformersHooks(Hooks):
             return True
         return prefix not in self._seen and self._reporter.infer(_name_of_prefix(prefix), data)
 
-    def _add(self, metrics: Mapping[str, Any], data: Data, model: Any, step: int) -> None:
-        labels = getattr(getattr(model, "config", None), "id2label", None) or {}
-        classes = [str(labels[number]) for number in sorted(labels, key=int)]
-        if "LABEL_0" in classes:  # the library's default
-            classes = []
-
+    def _add(
+        self,
+        metrics: Mapping[str, Any],
+        data: Data,
+        model: Any,
+        step: int,
+        *,
+        examples: Sequence[dict[str, Any]] = (),
+        fixed_set: str = "",
+    ) -> None:
         prefix = _prefix_of(metrics)
         name = _name_of_prefix(prefix)
         self._reporter.add(
             {figure.removeprefix(prefix + "_"): value for figure, value in metrics.items()},
-            classes,
-            name=name,
+            _classes_of(model),
+            examples,
+            name=fixed_set or name,
             numbered=self._reporter.numbered(name, data.size),
             data=data,
             may_be_test=name == HELD_OUT,
             is_named=prefix not in (*SETS, ""),
             step=step,
         )
+
+
+def _classes_of(model: Any) -> list[str]:
+    labels = getattr(getattr(model, "config", None), "id2label", None) or {}
+    classes = [str(labels[number]) for number in sorted(labels, key=int)]
+    return [] if "LABEL_0" in classes else classes  # the library's default
 
 
 def _prefix_of(metrics: Mapping[str, Any]) -> str:
@@ -157,28 +209,92 @@ class LightningHooks(Hooks):
     """For Lightning. Every rank reads callback_metrics, because that may synchronise them."""
 
     _earlier: Mapping[str, Any] = {}
+    _loaded: Mapping[str, Any] = {}  # from the checkpoint with which the trainer has begun
+    _outputs: Any = None  # the last scores that the model or one of its parts has returned
 
-    def on_validation_start(self, trainer: Any, _module: Any) -> None:
+    def __init__(self, reporter: Reporter) -> None:
+        super().__init__(reporter)
+        self._examples: dict[int, Examples | None] = {}  # by the loader's index
+        self._watching = ExitStack()
+
+    def state_dict(self) -> dict[str, Any]:
+        return self._saved
+
+    def load_state_dict(self, state: Mapping[str, Any]) -> None:
+        self._loaded = state
+
+    def on_fit_start(self, trainer: Any, _module: Any) -> None:
+        if trainer.is_global_zero and not trainer.fast_dev_run:
+            self._begin_training(self._loaded, [trainer.max_epochs, trainer.max_steps])
+
+    def on_fit_end(self, _trainer: Any, _module: Any) -> None:
+        self._reporter.end_training()  # a training that resumes after its last epoch has no on_train_end
+
+    def teardown(self, _trainer: Any, _module: Any, stage: str) -> None:  # noqa: ARG002
+        self._loaded = {}
+
+    def on_exception(self, _trainer: Any, _module: Any, error: BaseException) -> None:
+        self._watching.close()
+        self._reporter.abandon_training(error)
+
+    def on_validation_start(self, trainer: Any, module: Any) -> None:
         self._earlier = dict(trainer.callback_metrics)
+        self._examples = {}
+        if self._reporter.destination.takes_examples and not trainer.sanity_checking:
+            with suppress(Exception):  # a scripted module takes no hook
+                for part in (module, *module.children()):  # validation_step may call a part, and return nothing
+                    self._watching.enter_context(part.register_forward_hook(self._keep_outputs))
+
+    def _keep_outputs(self, _module: Any, _inputs: Any, outputs: Any) -> None:
+        if is_scores(outputs) or isinstance(outputs, Mapping):
+            self._outputs = outputs
+
+    def on_validation_batch_end(
+        self, trainer: Any, _module: Any, outputs: Any, batch: Any, _number: int, dataloader_idx: int = 0
+    ) -> None:
+        is_for_user = self._reporter.results and outputs is not None
+        if not trainer.sanity_checking and dataloader_idx not in self._examples:
+            self._examples[dataloader_idx] = self._reporter.new_examples()
+        if examples := self._examples.get(dataloader_idx):
+            examples.add(batch, outputs if is_for_user else self._outputs)
+        self._outputs = None
 
     def on_validation_end(self, trainer: Any, _module: Any) -> None:
+        self._watching.close()
+
         # The trainer also keeps the figures of training steps and of earlier evaluations.
         logged = trainer.callback_metrics
         new = {name: value for name, value in logged.items() if value is not self._earlier.get(name)}
         self._earlier = {}
-        if trainer.sanity_checking or trainer.fast_dev_run or not trainer.is_global_zero:
+        if trainer.sanity_checking or trainer.fast_dev_run:
+            return
+        examples = self._outcomes(trainer, new)
+        if not trainer.is_global_zero:
             return
 
         with never_raising():
             self._declare_training_data(trainer)
             has_test_figures = any(_role_in(key) == HELD_OUT for key in new)
-            for (role, index), figures in self._by_set(new, is_testing=trainer.testing).items():
+            sets = self._by_set(new, is_testing=trainer.testing)
+            if not self._reporter.metrics:
+                sets = {(HELD_OUT if trainer.testing else VALIDATION, index): {} for index in examples}
+            for (role, index), figures in sets.items():
                 is_validation = has_test_figures and set(map(_role_in, figures)) - {""} == {VALIDATION}
-                self._add(trainer, role, index, figures, is_validation=is_validation and trainer.testing)
+                rows = examples.pop(index, [])
+                self._add(trainer, role, index, figures, rows, is_validation=is_validation and trainer.testing)
         self._reporter.commit(trainer.global_step, trainer.current_epoch if _is_in_fit(trainer) else None)
 
     on_test_start = on_validation_start
+    on_test_batch_end = on_validation_batch_end
     on_test_end = on_validation_end
+
+    def _outcomes(self, trainer: Any, figures: Mapping[str, Any]) -> dict[str, list[dict[str, Any]]]:
+        """The results of each loader's examples, by its index as in :meth:`_by_set`."""
+        loaders = [loader for _, loader in _flatten(_loaders_of(trainer))]
+        return {
+            str(index) if len(loaders) > 1 else "": self._reporter.outcomes(examples, loaders[index], figures)
+            for index, examples in self._examples.items()
+        }
 
     def on_train_end(self, trainer: Any, _module: Any) -> None:
         logged = trainer.callback_metrics
@@ -215,8 +331,17 @@ class LightningHooks(Hooks):
                 sets[role, index] = tests
         return sets
 
-    def _add(self, trainer: Any, role: str, index: str, figures: Mapping[str, Any], *, is_validation: bool) -> None:
-        given = trainer.test_dataloaders if trainer.testing else trainer.val_dataloaders
+    def _add(
+        self,
+        trainer: Any,
+        role: str,
+        index: str,
+        figures: Mapping[str, Any],
+        examples: Sequence[dict[str, Any]],
+        *,
+        is_validation: bool,
+    ) -> None:
+        given = _loaders_of(trainer)
         loaders = list(_flatten(given))
         key, loader = loaders[int(index or 0)] if index or len(loaders) == 1 else ("", None)
         data = data_of(loader)
@@ -229,13 +354,18 @@ class LightningHooks(Hooks):
 
         self._reporter.add(
             figures,
-            name=name,
+            examples=examples,
+            name=fixed_set_of(loader) or name,
             numbered=self._reporter.numbered(position, data.size if loader is given else None),
             data=data,
             may_be_test=HELD_OUT in (name, role) and name not in (TRAIN, VALIDATION),
             is_named=is_named,
             step=trainer.global_step,
         )
+
+
+def _loaders_of(trainer: Any) -> Any:
+    return trainer.test_dataloaders if trainer.testing else trainer.val_dataloaders
 
 
 def _is_in_fit(trainer: Any) -> bool:
@@ -333,6 +463,12 @@ def install(trainer: Any, reporter: Reporter) -> None:
         callback = _callback(TransformersHooks, base, reporter)
         callback.trainer = weakref.ref(trainer)
         _replace(trainer.callback_handler.callbacks, callback)
+        if hasattr(trainer, "compute_loss"):
+            compute_loss = trainer.compute_loss
+            owner = getattr(getattr(compute_loss, "func", None), "__self__", None)
+            if isinstance(owner, Hooks):  # an earlier callback
+                compute_loss = compute_loss.args[0]
+            trainer.compute_loss = partial(callback.observe, compute_loss)
     elif lightning and hasattr(trainer, "fit_loop"):
         base = importlib.import_module(lightning.pop()).Callback
         _replace(trainer.callbacks, _callback(LightningHooks, base, reporter))

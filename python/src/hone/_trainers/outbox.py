@@ -17,9 +17,13 @@ from typing import Any
 from .._data.provenance import record_training_data
 from .._http.retry import pause_after, pauses
 from .._http.transport import Transport
+from .._outcomes.epochs import names_example
+from .._outcomes.model_names import path_of
 from .._outcomes.run import FLUSH_TIMEOUT
 from ..errors import HoneError, Unavailable, log
 from .waiting import WaitingFiles
+
+UNPROCESSABLE = 422
 
 Sets = dict[str, list[dict[str, Any]]]
 """The rows of each evaluation set."""
@@ -36,6 +40,8 @@ class Version:
     trained_on: list[str]
     sets: Sets
     epoch: float | None = None
+    report: dict[str, Any] | None = None
+    """A report of the training, which precedes the seal. One with a state other than running takes the seal's place."""
     file: Path | None = None
     """Its copy for a later process, if one could be written."""
 
@@ -45,30 +51,54 @@ class Version:
 
     def post(self) -> None:
         """Makes one attempt, which is safe to repeat. A Run would start a thread, which fails while Python exits."""
+        posted = 0
         for number, (eval_set, rows) in enumerate(self.sets.items()):
-            query = {"space": self.space, "model": self.model, "task": self.task, "eval_set": eval_set}
-            query = {name: value for name, value in query.items() if value}
-            headers = {"Content-Type": "application/json"}
-            if self.epoch is None:  # an epoch needs no key, because its last rows count
-                headers["Idempotency-Key"] = f"{self.model}-{number}"
-            body = json.dumps(rows if self.epoch is None else [{"epoch": self.epoch, **row} for row in rows]).encode()
-            with self.client.stream("POST", "/v1/outcomes", query=query, body=body, headers=headers, patience=0):
-                pass
+            figures = [row for row in rows if not names_example(row)]
+            examples = [row for row in rows if names_example(row)]
+            posted += self._post_rows(eval_set, figures, f"{self.model}-{number}")
+            try:
+                posted += self._post_rows(eval_set, examples, f"{self.model}-{number}-examples")
+            except HoneError as error:
+                if error.status != UNPROCESSABLE or not figures:
+                    raise
+                log.warning(
+                    "%s has only figures on %s, because its examples were rejected: %s", self.model, eval_set, error
+                )
 
-        if self.epoch is not None:
+        path = path_of(self.model)
+        if self.report is not None:
+            self.client.post(f"{path}/training", {"space": self.space, **self.report}, patience=0)
+        if self.epoch is not None or (self.report or {}).get("state", "running") != "running":
             return
         if self.trained_on:
             record_training_data(self.client, self.model, self.trained_on, patience=0)
 
-        count = {"rows": sum(map(len, self.sets.values()))}
-        sealed = self.client.post(f"/v1/models/{self.model.replace('@', '/')}/seal", count, patience=0)
+        sealed = self.client.post(f"{path}/seal", {"rows": posted}, patience=0)
+        if sealed.get("rows") == 0 and not sealed.get("warning"):
+            log.warning(
+                "%s has no outcomes: it has no results of examples, and the space declares none of its figures",
+                self.model,
+            )
         for line in sealed.get("warning", "").splitlines():
             log.warning("%s: %s", self.model, line)
+
+    def _post_rows(self, eval_set: str, rows: list[dict[str, Any]], key: str) -> int:
+        if not rows:
+            return 0
+        query = {"space": self.space, "model": self.model, "task": self.task, "eval_set": eval_set}
+        query = {name: value for name, value in query.items() if value}
+        headers = {"Content-Type": "application/json"}
+        if self.epoch is None:  # an epoch needs no key, because its last rows count
+            headers["Idempotency-Key"] = key
+        body = json.dumps(rows if self.epoch is None else [{"epoch": self.epoch, **row} for row in rows]).encode()
+        with self.client.stream("POST", "/v1/outcomes", query=query, body=body, headers=headers, patience=0):
+            return len(rows)
 
     def report_loss(self, cause: object) -> None:
         """Says where the rows wait, or else logs them."""
         if self.file is None:
-            log.warning("%s was not posted: %s. Its results were %s", self.model, cause, json.dumps(self.sets))
+            figures = {name: [row for row in rows if not names_example(row)] for name, rows in self.sets.items()}
+            log.warning("%s was not posted: %s. Its figures were %s", self.model, cause, json.dumps(figures))
             return
         later = f"The next callback posts it, and so does: python -m hone.outbox {self.client.server}"
         log.warning("%s was not posted: %s. It waits in %s. %s", self.model, cause, self.file, later)

@@ -7,9 +7,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
+from .._utils.ranks import here
 from ..errors import HoneError, log
 from .data import Data
 from .destinations import Destination
+from .examples import REMEDY, Examples, Results
 from .figures import select
 from .sets import HELD_OUT, TRAIN, VALIDATION, History, Result
 
@@ -30,11 +32,13 @@ class Reporter:
     metrics: dict[str, str]
     classes: list[str]
     history: History
+    results: Results | None = None
     _declared: dict[str, str] = field(default_factory=dict)  # this trainer's part of History.known
     _inferred_sizes: dict[str, int | None] = field(default_factory=dict)
     _first_sizes: dict[str, int] = field(default_factory=dict)
     _uncommitted: list[Result] = field(default_factory=list)
     _warnings: set[str] = field(default_factory=set)
+    _is_confirmed: bool = False  # whether the examples' results have once agreed with the trainer's figures
 
     def declare(self, name: str, data: Data) -> None:
         """Notes one of the trainer's own sets. Of several names for the same data, validation or the first counts."""
@@ -60,10 +64,42 @@ class Reporter:
             return False
         return True
 
-    def add(self, figures: Mapping[str, Any], classes: Sequence[str] = (), **fields: Any) -> None:
+    def new_examples(self) -> Examples | None:
+        """A collection for the batches of an evaluation, unless the destination takes only figures."""
+        return Examples(self.results) if self.destination.takes_examples else None
+
+    def outcomes(
+        self, examples: Examples | None, loader: Any, figures: Mapping[str, Any], classes: Sequence[str] = ()
+    ) -> list[dict[str, Any]]:
+        """The result of each example, or none. Every rank must call this."""
+        if examples is None:
+            return []
+        try:
+            parts = examples.gather()
+            rows = examples.rows(parts, loader, self.classes or classes)
+            if rows and not self._is_confirmed:
+                examples.confirm(parts, figures)
+                self._is_confirmed = True
+            return rows
+        except Exception as error:  # includes errors from another version of a library
+            if "examples" not in self._warnings and here().number == 0:
+                self._warnings.add("examples")
+                log.warning("the results of single examples were not posted: %s", error)
+            return []
+
+    def add(
+        self,
+        figures: Mapping[str, Any],
+        classes: Sequence[str] = (),
+        examples: Sequence[dict[str, Any]] = (),
+        **fields: Any,
+    ) -> None:
         """Adds an evaluation. ``classes`` are those that the trainer knows, and ``fields`` those of a Result."""
         with never_raising(f"an evaluation on {fields['name']}"):
             result = Result(evaluation=select(figures, self.metrics, self.classes or classes), **fields)
+            result.evaluation.examples = list(examples)
+            if not (self.metrics or examples):
+                raise HoneError(f"it has no results of examples. {REMEDY}, or name the trainer's figures in metrics")
             with self._editing_history() as history:
                 history.add(result)
             self._uncommitted.append(result)
@@ -101,9 +137,19 @@ class Reporter:
         with never_raising():
             self.destination.commit(step, epoch, is_test=not has_validation or all(map(_is_of_a_test, results)))
 
+    def begin_training(self, resumed: str = "") -> str:
+        """Returns the name of the training's version, for its checkpoints."""
+        with never_raising("the training"):
+            return self.destination.begin_training(resumed)
+        return ""
+
     def end_training(self) -> None:
         with never_raising("the finished model"):
             self.destination.end_training()
+
+    def abandon_training(self, error: BaseException | None = None) -> None:
+        with never_raising("the end of the training"):
+            self.destination.abandon_training(error)
 
 
 def _is_of_a_test(result: Result) -> bool:
