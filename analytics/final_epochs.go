@@ -33,7 +33,6 @@ func (v *View) FinalEpochs(
 	ctx context.Context, line, version string, spaces []string, best *float64, atLeast uint64,
 ) (finals loop.FinalEpochs, _ error) {
 	voids := map[uint64]*loop.Void{}
-	hasEpochs := false
 	err := v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		if !slices.Contains(spaces, l.space) {
 			return nil
@@ -49,10 +48,11 @@ func (v *View) FinalEpochs(
 		}
 
 		for _, set := range sets {
-			hasEpochs = true
 			set.Space = l.space
 			if set.Epoch != nil || set.FiguresEpoch != nil {
 				finals.Sets = append(finals.Sets, set)
+			} else {
+				finals.Lacking = append(finals.Lacking, set.EvalSet)
 			}
 		}
 		return collectVoids(ctx, conn, queries.Text("derived_outcomes", l.schema, condition, marker), nil, voids)
@@ -60,8 +60,8 @@ func (v *View) FinalEpochs(
 	if err != nil {
 		return finals, fmt.Errorf("find the final epochs of %s@%s: %w", line, version, err)
 	}
-	if hasEpochs && len(finals.Sets) == 0 {
-		return finals, loop.Conflict("best_epoch", "%s@%s has no results of epoch %v: name an epoch of its learning curve",
+	if len(finals.Lacking) > 0 && len(finals.Sets) == 0 {
+		return finals, loop.Conflict("best_epoch", "%s@%s has no results of examples in epoch %v: keep an epoch in which it was evaluated",
 			line, version, *best)
 	}
 

@@ -13,8 +13,11 @@ FROM {source}
 -- setup: DROP MACRO in_slice
 CREATE MACRO in_slice(scenario, levels) AS coalesce(list_bool_and(list_transform(
 	map_entries(levels::MAP(VARCHAR, VARCHAR[])),
-	lambda factor: coalesce(list_contains(factor.value, coalesce(
-		to_json(scenario) ->> ('/' || factor.key || '__level'),
-		to_json(scenario) ->> ('/' || factor.key)
-	)), false)
+	lambda factor: CASE
+		WHEN NOT json_exists(to_json(scenario), '/' || factor.key) THEN error('the row has no factor ' || factor.key)
+		ELSE coalesce(list_contains(factor.value, coalesce(
+			to_json(scenario) ->> ('/' || factor.key || '__level'),
+			to_json(scenario) ->> ('/' || factor.key)
+		)), false)
+	END
 )), true)

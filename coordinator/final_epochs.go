@@ -19,7 +19,7 @@ import (
 // The copies are marked. A seal that fails after it has made them leaves them behind, and the next attempt voids them.
 
 // findFinalSets returns the sets whose outcomes the seal must derive. It first voids those of an earlier attempt.
-func (c *Coordinator) findFinalSets(ctx context.Context, in *SealRequest, v state.ModelVersion) ([]loop.FinalSet, error) {
+func (c *Coordinator) findFinalSets(ctx context.Context, in *SealRequest, v state.ModelVersion) (loop.FinalEpochs, error) {
 	var spaces []string
 	training := cmp.Or(v.Training, &state.TrainingRecord{})
 	if training.HasEpochs {
@@ -31,14 +31,14 @@ func (c *Coordinator) findFinalSets(ctx context.Context, in *SealRequest, v stat
 		}
 	})
 	if c.options.Outcomes == nil || v.Sealed || len(spaces) == 0 {
-		return nil, nil
+		return loop.FinalEpochs{}, nil
 	}
 
 	finals, err := c.options.Outcomes.FinalEpochs(ctx, in.Line, in.Version, spaces, training.BestEpoch, c.node.Sequence())
 	if err != nil || len(finals.Outdated) == 0 {
-		return finals.Sets, err
+		return finals, err
 	}
-	return finals.Sets, c.voidRows(ctx, &state.VoidOutcomes{Line: in.Line, Version: in.Version}, finals.Outdated)
+	return finals, c.voidRows(ctx, &state.VoidOutcomes{Line: in.Line, Version: in.Version}, finals.Outdated)
 }
 
 // deriveOutcomes posts the final epochs as outcomes, and returns their number.
@@ -75,9 +75,13 @@ func asPostedSet(f loop.FinalSet) loop.PostedSet {
 	return loop.PostedSet{Space: f.Space, Task: f.Task, EvalSet: f.EvalSet, Rows: f.Examples, Examples: f.Examples}
 }
 
-// shortEpochWarnings warns of a final epoch that a job has not completed, because it was killed during the evaluation.
-func shortEpochWarnings(finals []loop.FinalSet) (warnings []string) {
-	for _, f := range finals {
+// finalEpochWarnings warns of sets that lack the final epoch, or have only a part of it, because the job was killed
+// during the evaluation.
+func finalEpochWarnings(finals *loop.FinalEpochs) (warnings []string) {
+	for _, set := range finals.Lacking {
+		warnings = append(warnings, fmt.Sprintf("The kept epoch has no results on the evaluation set %q, so the model has none there.", set))
+	}
+	for _, f := range finals.Sets {
 		if 10*f.Examples < 9*f.EarlierExamples { // a detector's outcomes vary in number
 			warnings = append(warnings, fmt.Sprintf("The final epoch, %v, has %d outcomes, and the one before it %d. "+
 				"A job that resumes after its last checkpoint should evaluate that epoch again.",

@@ -126,7 +126,7 @@ func (c *Coordinator) trySeal(
 	repeated := countRepeated(&posted)
 	distinct := v.Rows - repeated
 	if in.Ranks > 1 {
-		sets := slices.Concat(posted.Sets, lists.Map(finals, asPostedSet))
+		sets := slices.Concat(posted.Sets, lists.Map(finals.Sets, asPostedSet))
 		complete := allPosted(sets, c.evalSetSizes(sets)) && c.allScored(&v, posted.Scores)
 		rows, err = leader.RowsOfRanks(&v, distinct, maxRowsPerExample(posted.Sets), complete)
 		if err != nil || rows == leader.RanksPending {
@@ -146,8 +146,8 @@ func (c *Coordinator) trySeal(
 
 	// The request may count the derived outcomes, or leave them out.
 	var derived uint64
-	if len(finals) > 0 {
-		derived, err = c.deriveOutcomes(ctx, in, finals)
+	if len(finals.Sets) > 0 {
+		derived, err = c.deriveOutcomes(ctx, in, finals.Sets)
 		if err != nil {
 			return SealResult{}, err
 		}
@@ -155,7 +155,7 @@ func (c *Coordinator) trySeal(
 			rows += derived
 		}
 		distinct += derived
-		warnings = append(warnings, shortEpochWarnings(finals)...)
+		warnings = append(warnings, finalEpochWarnings(&finals)...)
 
 		v = version()
 		posted, err = c.countPosted(ctx, in, &v)

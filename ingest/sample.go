@@ -204,6 +204,10 @@ func (b *builder) resolveRow(out *loop.Outcome, found *foundSamples, evalSet str
 			return
 		}
 	case out.Sample.IsZero():
+		isGenerated := !found.imported && loop.EvaluatedCampaign(evalSet) != "" && strings.Contains(evalSet, "@")
+		if out.Epoch != nil && aggregate.IsTotal(out.Example) && isGenerated { // such as a training's loss
+			out.Origin = cmp.Or(out.Origin, evidence.Synthetic)
+		}
 		out.Origin = cmp.Or(out.Origin, evidence.Real)
 		return
 	case !ok:

@@ -36,6 +36,8 @@ type FinalSet struct {
 type FinalEpochs struct {
 	// Sets are those that have epochs, and no outcomes that a client has posted.
 	Sets []FinalSet
+	// Lacking names the evaluation sets that were not evaluated in the epoch that the job keeps.
+	Lacking []string
 	// Outdated are the outcomes that an earlier attempt to seal has derived.
 	Outdated []Void
 }

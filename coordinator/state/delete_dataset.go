@@ -78,9 +78,13 @@ func (c *campaign) finished() bool {
 // planDeleteCampaign validates the deletion of a campaign, and lists the versions of its datasets in d.
 func (s *State) planDeleteCampaign(name string, d *Deletion) *Refused {
 	c := s.campaigns[name]
+	evaluated := strings.TrimSuffix(name, loop.FixedCampaign(""))
 	switch {
 	case c == nil || c.deleted:
 		return s.CampaignNotFound(name)
+	case evaluated != name && s.HasFixedEvaluation(evaluated) && !s.campaigns[evaluated].finished():
+		return refused(Conflict, "campaign", "%q has the fixed evaluation set of campaign %q, which is not finished", name, evaluated).
+			remedy("close that first: hone campaign close " + evaluated)
 	case c.state() == Closed && !c.finished():
 		return refused(Conflict, "campaign", "campaign %q is closed, but workers may still deliver its samples", name).
 			remedy("try again in a moment")

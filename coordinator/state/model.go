@@ -169,8 +169,11 @@ func (s *State) sealModel(c *SealModel) Event {
 		if v.Sealed {
 			problem = "%d rows, but %d were posted for %s@%s before it was sealed"
 		}
-		return *refused(Conflict, "rows", problem, c.Rows, v.Rows, c.Line, c.Version).
-			remedy("post what is missing, or seal with the number that was accepted")
+		remedy := "post what is missing, or seal with the number that was accepted"
+		if v.Training != nil && v.Training.HasEpochs {
+			remedy += "; of the rows with an epoch, only those of the final epoch count"
+		}
+		return *refused(Conflict, "rows", problem, c.Rows, v.Rows, c.Line, c.Version).remedy(remedy)
 	}
 
 	if v.Sealed {

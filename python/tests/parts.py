@@ -18,7 +18,7 @@ def with_space(server):
 
 def posted(server, line):
     """The metric of each row of a line, by version and evaluation set."""
-    query = f"SELECT * FROM parts.outcomes WHERE model_line = '{line}'"
+    query = f"SELECT * FROM parts.outcomes WHERE model_line = '{line}' AND map IS NOT NULL"
     found = {}
     for row in server.client.sql(query):
         found.setdefault((row["model_version"], row["eval_set"]), {})[row["example"]] = round(row["map"], 4)

@@ -170,6 +170,7 @@ def test_a_rank_waits_for_a_slower_rank(served: Server, caplog: pytest.LogCaptur
 def test_a_job_may_seal_while_it_waits_for_the_next_round(served: Server, caplog: pytest.LogCaptureFixture) -> None:
     rounds = served.client.rounds(create(served))
     run = next(rounds).run(eval_set="test")
+    run.log({"example": "e", "correct": True})
     with ThreadPoolExecutor() as pool:
         second = pool.submit(next, rounds)
         wait_for_warning(caplog, "waits for a sealed version")

@@ -256,3 +256,19 @@ def test_a_run_for_each_epoch_gets_one_warning(server, monkeypatch, caplog):
             run.log(rows(epoch), epoch=epoch)
 
     assert caplog.text.count("around the loop over the epochs") == 1
+
+
+def test_a_kept_epoch_without_examples_fails_the_training_or_warns_of_a_set(server, caplog):
+    def train(line, kept):
+        with hone.Run(server.url, space="shapes", model=f"{line}@1") as run:
+            run.log({"epoch": 0, "train_loss": 1})
+            run.log(rows(1), epoch=1, eval_set="a")
+            run.log(rows(2), epoch=2, eval_set="b")
+            run.keep(kept)
+
+    with pytest.raises(hone.HoneError, match="no results of examples in epoch 0"):
+        train("unkept", 0)
+    assert record(server, "unkept")["state"] == "failed"
+
+    train("half-kept", 1)
+    assert 'evaluation set "b"' in caplog.text

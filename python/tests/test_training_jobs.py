@@ -13,7 +13,9 @@ from pathlib import Path
 
 import pytest
 
+import hone
 import offline  # noqa: F401
+from hone._trainers.examples import Examples
 from ranks import launcher
 
 torch = pytest.importorskip("torch")
@@ -77,7 +79,7 @@ def test_the_best_trial_steers_although_it_is_preempted(sweep, tmp_path, monkeyp
 
     assert column("SELECT DISTINCT model_version FROM evidence_models WHERE round = 2") == [f"1-{GOOD}"]
     curve = f"FROM shapes.epochs WHERE model_version = '1-{GOOD}' AND metric = 'accuracy' AND eval_set = 'validation'"
-    assert column(f"SELECT examples {curve}") == [200] * 4
+    assert column(f"SELECT examples {curve} AND epoch % 1 = 0") == [200] * 4  # a Trainer also evaluates when it stops
     steering = "SELECT avg(correct::INT) FROM shapes.judged WHERE trained_round = 1"
     assert column(f"SELECT arg_max(value, epoch) {curve}") == pytest.approx(column(steering))
 
@@ -88,3 +90,24 @@ def test_the_best_trial_steers_although_it_is_preempted(sweep, tmp_path, monkeyp
     compared = subprocess.run(command, capture_output=True, text=True, check=False)
     assert compared.returncode in (0, 7), compared.stderr  # so small a model may have become worse in a class
     assert re.search(r"sweep\.fixed-set\.eval.*everything +200 ", compared.stdout, re.DOTALL)
+
+
+def test_an_example_is_the_sample_that_its_item_was_read_from(sweep):
+    samples = hone.dataset(sweep.client.wait_for_round("sweep", 1).eval_dataset, client=sweep.client)
+
+    class Backwards:
+        def __len__(self):
+            return len(samples)
+
+        def __getitem__(self, position):
+            return samples[-1 - position].scenario["shape"]
+
+    loader = torch.utils.data.DataLoader(torch.utils.data.Subset(Backwards(), range(3, 30, 2)), batch_size=4)
+    examples = Examples(lambda batch, _: {"label": batch})
+    for batch in loader:
+        examples.add(batch, None)
+
+    shapes = {sample.digest: sample.scenario["shape"] for sample in samples}
+    rows = examples.rows(examples.gather(), loader, ())
+    assert [shapes[row["sample"]] for row in rows] == [row["label"] for row in rows]
+    assert len(rows) == 14

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/cmd/cli/cmdutil"
 	"hone/examples/shapes"
 	"hone/internal/lists"
 	"hone/loop"
@@ -195,7 +196,7 @@ func TestARoundWaitsForItsTrainingsThroughARestart(t *testing.T) {
 	c.expect("model choose net@preferred", 0, "the model of round 2")
 	c.wantModelOfRound(2, "preferred")
 	c.train(2, "abandoned", 0)
-	c.expect("model show net@abandoned", 0, "outranked by preferred")
+	c.expect("model show net@abandoned", 0, "sealed, outranked")
 	c.wantRows("SELECT DISTINCT model_version FROM shapes.judged ORDER BY 1", "[[preferred] [slow]]")
 	c.wantRows("SELECT count(DISTINCT model_version) FROM shapes.examined", "[[5]]")
 
@@ -287,6 +288,8 @@ func TestAFixedEvaluationSetPairsRoundsAndNeverSteers(t *testing.T) {
 	samples, err := c.client.SQL(c.ctx, "SELECT digest FROM shapes.samples WHERE split = 'evaluation'", 0)
 	noError(t, err)
 
+	c.expect("campaign delete late.fixed-set --reason tidying --yes", cmdutil.ExitConflict)
+
 	for round := 1; round <= 2; round++ {
 		for _, set := range []string{fixed, "validation"} {
 			c.judge(fmt.Sprint("net@", round), set, samples.Rows, round == 2)
@@ -301,4 +304,7 @@ func TestAFixedEvaluationSetPairsRoundsAndNeverSteers(t *testing.T) {
 	c.wantRows("SELECT count(*) FROM shapes.samples WHERE (label_json->>'class') IS DISTINCT FROM shape::VARCHAR", "[[0]]")
 	c.wantRows(`SELECT bool_and(in_slice(s, {light: ['low', 'dusk'], shape: ['bar']}) = (light IN ('low', 'dusk') AND shape = 'bar'))
 		FROM shapes.samples s`, "[[true]]")
+	if _, err := c.client.SQL(c.ctx, "FROM shapes.samples s WHERE in_slice(s, {lihgt: ['low']})", 0); err == nil {
+		t.Error("a misspelled factor was accepted")
+	}
 }

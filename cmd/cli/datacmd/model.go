@@ -159,14 +159,14 @@ func writeModels(w io.Writer, list []api.Model) {
 			state = "sealed, partially evaluated: " + m.Partial
 		case m.Sealed:
 			state = "sealed"
-		case m.WaitsFor != "":
+		case m.WaitsFor != "" && m.State != loop.TrainingFailed:
 			state = "waits for " + m.WaitsFor
 		case m.State != "":
 			state = string(m.State) + humanize.Optional(": %s", humanize.Printable(m.Problem))
 		}
 
-		if winners := slices.Compact(lists.SortedValues(m.OutrankedBy)); len(winners) > 0 {
-			state += ", outranked by " + humanize.List(winners)
+		if len(m.OutrankedBy) > 0 {
+			state += ", outranked"
 		} else if m.IsChosen {
 			state += ", chosen"
 		}

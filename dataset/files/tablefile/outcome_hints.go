@@ -169,7 +169,7 @@ func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) erro
 		isKey := slices.ContainsFunc(loop.OutcomeColumns, func(c loop.OutcomeColumn) bool {
 			return c.Name == field.Name && c.Key
 		})
-		if field.Parent != "" || (!isKey && field.Name != sampleField) {
+		if field.Parent != "" || (!isKey && field.Name != sampleField && field.Name != "epoch") {
 			continue
 		}
 
@@ -177,7 +177,7 @@ func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) erro
 		if err != nil {
 			return err
 		}
-		if isCaptureField(field.Name) {
+		if isCaptureField(field.Name) || field.Name == "epoch" {
 			captures = append(captures, text)
 			continue
 		}

@@ -23,6 +23,7 @@ from weakref import WeakKeyDictionary
 
 from ._data.bundle import Torn, read_samples, sample_digest
 from ._data.manifest import CHUNK, Rows, lines, read_manifest
+from ._data.probe import intercept
 from ._data.provenance import lessons
 from ._data.read_ahead import ReadAhead
 from ._data.sample import Sample, warn_if_unweighted
@@ -170,13 +171,16 @@ class Dataset:
         """Fetches one sample, or returns a lazy slice of the dataset."""
         if isinstance(at, slice):
             return self._with_rows(self.rows[at])
-        return self._fetch_places([operator.index(at)])[0]
+        places = [operator.index(at)]
+        intercept(self, places)
+        return self._fetch_places(places)[0]
 
     def __getitems__(self, places: Sequence[SupportsIndex]) -> list[Sample]:
         """Several samples, as PyTorch's DataLoader asks for each of its batches. Batches in order are prefetched."""
         wanted = list(map(operator.index, places))
         if not wanted:
             return []
+        intercept(self, wanted)
         self._note_read()
 
         # After an exception the entry is not put back, so a retry does not use the failed download.

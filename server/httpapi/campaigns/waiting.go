@@ -203,7 +203,9 @@ func describeUnfinished(s *state.State, lines []string) (versions []string, text
 		}
 
 		newest := &line.Open[len(line.Open)-1]
-		if len(newest.Finished) > 0 {
+		if t := newest.Training; t != nil && t.State == loop.TrainingFailed {
+			text += "; " + name + "@" + newest.Version + " has failed" + humanize.Optional(" (%s)", humanize.Printable(t.Problem))
+		} else if len(newest.Finished) > 0 {
 			version := name + "@" + newest.Version
 			versions = append(versions, version)
 			text += "; " + version + " waits for " + cmp.Or(coordinator.AwaitedRanks(newest), "its seal")

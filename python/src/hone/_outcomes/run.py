@@ -589,7 +589,11 @@ class Run(Posting):
         elif ranks:
             body.update(job=self._process_id)  # the server then drops this run's own repeats too
 
-        response: dict[str, Any] = self._client.post(f"{path_of(self.model)}/seal", body, patience=patience)
+        try:
+            response: dict[str, Any] = self._client.post(f"{path_of(self.model)}/seal", body, patience=patience)
+        except HoneError as error:
+            self._abandon_training(None if isinstance(error, Unavailable) else error)
+            raise
         return response
 
     def _warn_about_seal(self, sealed: dict[str, Any]) -> None:

@@ -41,8 +41,8 @@ def add_callback(
     For a classifier of Hugging Face or Lightning, it posts the result of each example, once their accuracy or loss
     equals a figure that the trainer logs. For any other model, ``results(batch, outputs)`` returns the fields of an
     :class:`Outcome` as columns, such as ``{"iou": tensor}``, or as rows. In Lightning, ``outputs`` is the result of
-    ``validation_step``. If the loader has a :class:`Dataset` or wraps one, an example is its sample; otherwise it is
-    named by its position.
+    ``validation_step``. If the loader's dataset is a :class:`Dataset`, or indexes one for each item, an example is that
+    sample; otherwise it is named by its position.
 
     ``metrics`` maps the trainer's figures to metrics of the space's ``task``. ``accuracy`` also finds ``eval_accuracy``
     and ``test/accuracy``, and the figures of ``classes``, such as ``accuracy_nut``. ``classes`` are in the order of

@@ -6,18 +6,20 @@ import json
 import math
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
+from functools import cache
 from itertools import chain, product, zip_longest
 from typing import Any
 
+from .._data.probe import source_of
+from .._data.provenance import lessons
 from .._outcomes.rows import encode
-from ..dataset import Dataset
-from ..errors import HoneError
+from ..errors import HoneError, log
 
 Row = dict[str, Any]
 Results = Callable[[Any, Any], Mapping[str, Any] | Iterable[Mapping[str, Any]]]
 """Takes a batch and the model's outputs, and returns columns or rows."""
 
+FIXED_SET = ".fixed-set.eval@"  # is in the name of every fixed evaluation set
 LABEL_KEYS = ("labels", "label", "target", "targets", "y")
 MAX_LOSS = 1000  # the server's limit
 TOLERANCE = 0.01  # relative, between Hone's mean and the trainer's, which may weigh the last batch differently
@@ -155,35 +157,40 @@ def _named(ranks: list[list[list[Row]]], loader: Any) -> list[Row]:
         raise HoneError(f"its loader does not keep the examples' order. Turn shuffling off. {REMEDY}, to name them")
 
     rows = [row for group in groups for row in group if row is not None][: len(loader.dataset)]  # without padding
-    samples = _samples_in(loader.dataset)
-    return [_name_of(position, samples) | row for position, row in enumerate(rows)]
+    return [name | row for name, row in zip(_names_in(loader.dataset, len(rows)), rows)]
 
 
-def _samples_in(dataset: Any) -> Dataset | None:
-    """Hone's dataset that a loader's dataset is, or that it wraps."""
-    if isinstance(dataset, Dataset):
-        return dataset
-    attributes = getattr(dataset, "__dict__", {})
-    wrapped = [value for value in attributes.values() if isinstance(value, Dataset) and len(value) == len(dataset)]
-    return wrapped[0] if len(wrapped) == 1 and "indices" not in attributes else None
+def fixed_set_of(loader: Any) -> str:
+    """The name of the fixed evaluation set that a loader reads, or an empty string."""
+    source = source_of(getattr(loader, "dataset", None), 0) if lessons.has_open(FIXED_SET) else None
+    name = f"{source[0].name}@{source[0].version}" if source else ""
+    return name if FIXED_SET in name else ""
 
 
-def fixed_set_of(data: Any) -> str:
-    """The name of the fixed evaluation set that a loader or its dataset has, or an empty string."""
-    with suppress(TypeError):  # a stream has no length
-        samples = _samples_in(getattr(data, "dataset", data))
-        if samples is not None and samples.name.endswith(".fixed-set.eval"):
-            return f"{samples.name}@{samples.version}"
-    return ""
+def _names_in(items: Any, count: int) -> list[Row]:
+    """Names the first items of a loader's dataset by their samples or, unless all are read from one, by position."""
+    names = []
+    for position in range(count if lessons.has_open("") else 0):
+        source = source_of(items, position)
+        if source is None:
+            break
+        samples, place = source
+        row = samples.rows[place]
+        example = {} if samples._shown.imported else {"example": f"r{row.round}-c{row.component}-i{row.index}"}
+        names.append({"sample": row.digest, **example})
+
+    if len(names) < count and lessons.has_open(".eval@"):
+        _warn_of_positions()
+    return names if len(names) == count else [{"example": str(position)} for position in range(count)]
 
 
-def _name_of(position: int, samples: Dataset | None) -> Row:
-    if samples is None:
-        return {"example": str(position)}
-    row = samples.rows[position]
-    if samples._shown.imported:
-        return {"sample": row.digest}
-    return {"sample": row.digest, "example": f"r{row.round}-c{row.component}-i{row.index}"}
+@cache
+def _warn_of_positions() -> None:
+    log.warning(
+        "a loader's examples count as real ones without a scenario, because its items do not index a hone.Dataset. "
+        "If they are generated samples: %s, and return each one's sample",
+        REMEDY,
+    )
 
 
 def _classified(row: Row, classes: Sequence[str]) -> Row:
