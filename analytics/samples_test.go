@@ -223,9 +223,9 @@ func TestResolve(t *testing.T) {
 	// Two samples with the bytes of train differ in every factor, so the digest alone tells none.
 	unknown := loop.Scenario{Codes: []loop.Code{space.Unknown, space.Unknown, space.Unknown, space.Unknown}, Fractions: make([]uint32, 4)}
 	want := map[loop.Digest]loop.Resolved{
-		train.Digest:   {SpaceVersion: 1, Scenario: unknown, Domain: loopsample.Train, Weight: 1.25, Digest: train.Digest, Origin: evidence.Synthetic, Place: placeOf(train), Ambiguous: true},
-		target.Digest:  {SpaceVersion: 1, Scenario: numeric(target), Domain: loopsample.Evaluation, Source: space.SourceTarget, Weight: 1.25, Digest: target.Digest, Origin: evidence.Synthetic, Place: placeOf(target)},
-		mixture.Digest: {SpaceVersion: 1, Scenario: numeric(mixture), Domain: loopsample.Evaluation, Source: space.SourceMixture, Weight: 1.25, Digest: mixture.Digest, Origin: evidence.Synthetic, Place: placeOf(mixture)},
+		train.Digest:   {SpaceVersion: 1, Scenario: unknown, Domain: loopsample.Train, Weight: 1.25, Digest: train.Digest, Origin: evidence.Synthetic, Campaign: train.Campaign, Place: placeOf(train), Ambiguous: true},
+		target.Digest:  {SpaceVersion: 1, Scenario: numeric(target), Domain: loopsample.Evaluation, Source: space.SourceTarget, Weight: 1.25, Digest: target.Digest, Origin: evidence.Synthetic, Campaign: target.Campaign, Place: placeOf(target)},
+		mixture.Digest: {SpaceVersion: 1, Scenario: numeric(mixture), Domain: loopsample.Evaluation, Source: space.SourceMixture, Weight: 1.25, Digest: mixture.Digest, Origin: evidence.Synthetic, Campaign: mixture.Campaign, Place: placeOf(mixture)},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v\nwant %v", got, want)

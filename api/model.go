@@ -63,7 +63,7 @@ type Model struct {
 type TrainingReport struct {
 	Space      string             `json:"space" doc:"The space that the training posts to" example:"parts"`
 	State      loop.TrainingState `json:"state,omitempty" enum:"running,interrupted,failed" doc:"running when a process begins. Omit it in a heartbeat"`
-	Problem    string             `json:"problem,omitempty" maxLength:"500" doc:"With failed: the cause"`
+	Problem    string             `json:"problem,omitempty" maxLength:"500" doc:"With failed: the cause. It must not name a person, because no erasure reaches it"`
 	Datasets   []string           `json:"datasets,omitempty" maxItems:"1024" doc:"The training data so far, as NAME@VERSION. They say which round waits for the training"`
 	Parameters map[string]any     `json:"parameters,omitempty" doc:"The training's parameters, at most 16 KiB"`
 	Tracker    string             `json:"tracker,omitempty" maxLength:"500" pattern:"^https?://" doc:"The link to the training's page in a tracker"`

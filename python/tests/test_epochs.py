@@ -155,7 +155,7 @@ def test_an_exception_fails_the_training(server):
     with pytest.raises(MemoryError), hone.Run(server.url, space="shapes", model="failing@1"):
         raise MemoryError("out of memory")
 
-    assert record(server, "failing")["problem"] == "MemoryError: out of memory"
+    assert record(server, "failing")["problem"] == "MemoryError"
 
 
 def test_the_kept_epoch_becomes_the_outcomes_and_a_bad_row_of_another_stops_nothing(server, caplog):

@@ -121,6 +121,8 @@ var routesWithoutPersonalData = map[string][]string{
 		"POST /v1/spaces", "POST /v1/spaces/{name}/classes", "POST /v1/policies", "POST /v1/campaigns", "POST /v1/experiments",
 		"POST /v1/campaigns/{name}/keys", "POST /v1/campaigns/{name}/propose", "POST /v1/campaigns/{name}/rounds/{number}/amend",
 		"POST /v1/budgets", "POST /v1/webhooks/{name}", "POST /v1/models/{line}/{version}/trained-on",
+		"POST /v1/models/{line}/{version}/training", "POST /v1/models/{line}/{version}/choose",
+		"POST /v1/campaigns/{name}/rounds/{number}/visits",
 	},
 	"it takes names of resources, and a reason, which must not name a person": {
 		"POST /v1/assets/withdraw", "POST /v1/samples/withdraw", "POST /v1/lake/collect",

@@ -108,6 +108,7 @@ var commandRoutes = map[string][]string{
 	"model history":         {"GET /v1/models/{line}/history"},
 	"model compare":         {"GET /v1/models", "GET /v1/spaces/{name}", "POST /v1/sql"},
 	"model list":            {"GET /v1/models"},
+	"model choose":          {"POST /v1/models/{line}/{version}/choose"},
 	"model trained-on":      {"POST /v1/models/{line}/{version}/trained-on"},
 	"model seal":            {"POST /v1/models/{line}/{version}/seal"},
 	"dataset list":          {"GET /v1/datasets"},
@@ -177,6 +178,7 @@ var commandRoutes = map[string][]string{
 
 // programRoutes are for programs, and no command's.
 var programRoutes = []string{
+	"POST /v1/models/{line}/{version}/training", "POST /v1/campaigns/{name}/rounds/{number}/visits",
 	"POST /v1/spaces/{name}/code/{generator}", "GET /v1/spaces/{name}/code/{generator}/workers", "POST /v1/workers/{name}/code",
 	"GET /v1/spaces/{name}/code/{generator}/manifest", "GET /v1/spaces/{name}/code/{generator}/files/{digest}",
 	"GET /v1/assets", "GET /v1/assets/{digest}/thumbnail", "GET /v1/assets/{digest}/content", "GET /v1/spaces/{name}/{version}/assets",

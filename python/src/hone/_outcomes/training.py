@@ -13,7 +13,6 @@ from ..errors import HoneError, Unavailable, log
 from .model_names import path_of
 
 INTERVAL = 60.0  # seconds between heartbeats
-MAX_PROBLEM = 500  # characters
 
 
 def description(parameters: Mapping[str, Any] | None, tracker: str) -> dict[str, Any]:
@@ -31,12 +30,14 @@ def _plain(value: Any) -> object:
     return number if isinstance(number, int | float) and math.isfinite(number) else str(value)
 
 
-def ending(error: BaseException | None) -> dict[str, Any]:
-    """The report of a process that ends without a seal. Handlers of a preemption's signal raise SystemExit."""
-    if error is None or isinstance(error, SystemExit):
+def ending(cause: BaseException | str | None) -> dict[str, Any]:
+    """The report of a process that ends without a seal. Handlers of a preemption's signal raise SystemExit.
+
+    It names only an exception's type. The message may quote an example, and an erasure would not reach it.
+    """
+    if cause is None or isinstance(cause, SystemExit):
         return {"state": "interrupted"}
-    problem = f"{type(error).__name__}: {error}".partition("\n")[0].removesuffix(": ")
-    return {"state": "failed", "problem": problem[:MAX_PROBLEM].encode(errors="replace").decode()}
+    return {"state": "failed", "problem": cause if isinstance(cause, str) else type(cause).__name__}
 
 
 class Training:

@@ -65,7 +65,7 @@ class Destination:
     def end_training(self) -> None:
         """Declares that the last epoch's model is the finished one."""
 
-    def abandon_training(self, error: BaseException | None) -> None:
+    def abandon_training(self, error: BaseException | str | None) -> None:
         """Declares that the training has failed, or is interrupted."""
 
     def at_exit(self, commit: Callable[[], None]) -> None:
@@ -159,13 +159,13 @@ class ModelLine(Destination):
 
     def end_training(self) -> None:
         if any(self._diverged.values()) and self.line in self._open_lines:
-            self.abandon_training(HoneError("its last metrics are not finite: it may have diverged"))
+            self.abandon_training("its last metrics are not finite: it may have diverged")
             log.warning("the last metrics of %s are not finite, so its training counts as failed", self.line)
         for line in sorted(self._open_lines):
             self._finish(line, {})
-        self.abandon_training(HoneError("it has ended without an evaluation"))
+        self.abandon_training("it has ended without an evaluation")
 
-    def abandon_training(self, error: BaseException | None) -> None:
+    def abandon_training(self, error: BaseException | str | None) -> None:
         if self._record:
             self._post(f"{self.line}@{self._training}", {}, report=self._record.stop() | ending(error))
         self._record = None
@@ -300,7 +300,7 @@ class EndOfRun(Folder):
             (self.folder / RESUMED).touch()
         return self._curve[2]
 
-    def abandon_training(self, error: BaseException | None) -> None:
+    def abandon_training(self, error: BaseException | str | None) -> None:
         if error is None and self.folder.exists():  # an exception reaches the run's block
             (self.folder / INTERRUPTED).touch()
 
