@@ -26,7 +26,10 @@ func (s *statement) wantsComments() bool {
 
 // writeComments writes the comments of all tables, views and columns, unless the file already has the current ones.
 func (s *store) writeComments(ctx context.Context) error {
-	tables := append([]sqlTable{viewTable, campaignModelsView, assetsView}, sharedTables...)
+	allTrials := campaignModelsView
+	allTrials.name = campaignTrialsView
+	allTrials.comment = "Internal: campaign_models, with the outranked trials."
+	tables := append([]sqlTable{viewTable, campaignModelsView, allTrials, assetsView}, sharedTables...)
 	for _, l := range lists.SortedValues(s.spaces) {
 		tables = append(tables, l.tablesAndViews()...)
 	}

@@ -197,7 +197,7 @@ func TestJudge(t *testing.T) {
 		want := loop.SampleRow{Campaign: "loop", Name: name, Seed: sample.SampleSeed(7, name), Scenario: scenario,
 			Weight: sampler.Weight(name.Domain, name.Component, scenario.Codes), Digest: delivery.Samples[i].Digest,
 			Address: got.Address, Worker: "w1", Generator: "shapes@1.2", Gates: "format@2,blank@2", Millis: 3, Scores: v.Scores,
-			Label: string(label.Bytes)}
+			Label: fmt.Sprintf(`{"index":%d}`, name.Index)}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("sample %d is\n%+v, want\n%+v", i, got, want)
 		}

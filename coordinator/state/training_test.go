@@ -28,6 +28,7 @@ func TestEpochsDoNotCountForASealAndMayFollowIt(t *testing.T) {
 // C8.
 func TestASilentTrainingIsInterruptedAndThenNoLongerAwaited(t *testing.T) {
 	s := prepared(t, 1, 1, 3)
+	mustAccept(t, s, raise(RecordingTrainings))
 	epoch := post("epoch", "b", 4)
 	epoch.Append.OfEpochs = true
 	mustPost(t, s, epoch)

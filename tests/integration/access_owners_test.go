@@ -60,9 +60,9 @@ func foreignChanges(digest string) map[string][]attempt {
 	add(attempt{name: "shapes"}, "POST /v1/spaces/{name}/", "retarget rollback label-requests label-requests/{request}/reservations labels code/{generator}")
 	add(attempt{name: "flat"}, "POST /v1/policies/{name}/", "ban unban pin unpin promote rollback withdraw")
 	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/", "close deadline delete extend gates keys pause policy priority propose resume review space")
-	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/rounds/{number}/", "amend approve reject")
+	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/rounds/{number}/", "amend approve reject visits")
 	for _, line := range []string{"posted", "awaited", "ownerless"} {
-		add(attempt{name: line}, "POST /v1/models/{line}/{version}/", "seal unseal trained-on")
+		add(attempt{name: line}, "POST /v1/models/{line}/{version}/", "seal unseal trained-on training choose")
 		add(attempt{query: "?space=shapes&model=" + line + "@1", body: oneOutcome}, "POST /v1/", "outcomes scores")
 	}
 

@@ -247,7 +247,7 @@ func TestExitCodes(t *testing.T) {
 		{"round approve --server http://127.0.0.1:1", 6, "hone serve starts one"},
 		{"spcae list", 2, `there is no command "spcae". Did you mean "space"?`},
 		{"space lst", 2, `there is no command "space lst". Did you mean "list"?`},
-		{"model view", 2, `there is no command "model view" (expected one of: seal, unseal, compare, trained-on, list, show, history, promote, rollback, hold, release, deploy, audit)`},
+		{"model view", 2, `there is no command "model view" (expected one of: seal, choose, unseal, compare, trained-on, list, show, history, promote, rollback, hold, release, deploy, audit)`},
 		{"slices x --order four", 2, `--order: "four" is not a whole number`},
 		{"space", 2, "needs one of the commands init, put, show, list"},
 		{"space put", 2, "hone space put needs FILE"},

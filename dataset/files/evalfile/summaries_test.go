@@ -315,13 +315,14 @@ func TestALogGivesItsLastEvaluation(t *testing.T) {
 			metric:  "top1",
 			want:    "all=0.6",
 		},
-		"pushed":                    {content: "epoch,map\n1,0.5\n2,0.6\n", metric: "map", change: asPush, want: "all=0.6"},
-		"pushed with known columns": {content: "map\n0.5\n0.6\n", metric: "map", change: asPush, want: "=0.5 =0.6"},
-		"a training metric":         {content: "epoch,acc,val_acc\n0,0.9,0.5\n", metric: "acc", says: "rename: {val_acc: acc}"},
-		"no metric":                 {content: "epoch,val_acc\n0,0.5\n", metric: "top1", says: "Its columns are epoch, val_acc"},
-		"NaN in a CSV file":         {content: "epoch,acc\n0,0.5\n1,nan\n", metric: "acc", says: "no finite acc"},
-		"NaN in JSON lines":         {file: "l.json", content: `{"acc": 0.5}` + "\n" + `{"acc": NaN}`, metric: "acc", says: "no finite acc"},
-		"NaN in a JSON list":        {file: "l.json", content: `{"log": [{"acc": 0.5}, {"acc": NaN}]}`, metric: "acc", says: "no finite acc"},
+		"pushed":                     {content: "step,map\n1,0.5\n2,0.6\n", metric: "map", change: asPush, want: "all=0.6"},
+		"pushed as a learning curve": {content: "epoch,map\n1,0.5\n2,0.6\n", metric: "map", change: asPush, want: "=0.5 =0.6"},
+		"pushed with known columns":  {content: "map\n0.5\n0.6\n", metric: "map", change: asPush, want: "=0.5 =0.6"},
+		"a training metric":          {content: "epoch,acc,val_acc\n0,0.9,0.5\n", metric: "acc", says: "rename: {val_acc: acc}"},
+		"no metric":                  {content: "epoch,val_acc\n0,0.5\n", metric: "top1", says: "Its columns are epoch, val_acc"},
+		"NaN in a CSV file":          {content: "epoch,acc\n0,0.5\n1,nan\n", metric: "acc", says: "no finite acc"},
+		"NaN in JSON lines":          {file: "l.json", content: `{"acc": 0.5}` + "\n" + `{"acc": NaN}`, metric: "acc", says: "no finite acc"},
+		"NaN in a JSON list":         {file: "l.json", content: `{"log": [{"acc": 0.5}, {"acc": NaN}]}`, metric: "acc", says: "no finite acc"},
 	})
 }
 

@@ -21,9 +21,9 @@ from typing import IO, Any, NamedTuple, SupportsIndex, overload
 from urllib.parse import quote
 from weakref import WeakKeyDictionary
 
+from ._data import probe
 from ._data.bundle import Torn, read_samples, sample_digest
 from ._data.manifest import CHUNK, Rows, lines, read_manifest
-from ._data.probe import intercept
 from ._data.provenance import lessons
 from ._data.read_ahead import ReadAhead
 from ._data.sample import Sample, warn_if_unweighted
@@ -152,6 +152,7 @@ class Dataset:
         self._shown.unweighted = info.get("unweighted", False)
         if info.get("present_weights"):
             self._shown.expect_weights(samples)
+        probe.opened.add(f"{self.name}@{self.version}")
         self._trains = info["split"] != "evaluation"
         if self._trains:
             lessons.opened(f"{self.name}@{self.version}", self._shown, real=info.get("origin") == "real")
@@ -159,6 +160,10 @@ class Dataset:
     def __getstate__(self) -> dict[str, Any]:
         self._note_read()  # the process that receives the pickle may read the samples
         return self.__dict__
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        probe.opened.add(f"{self.name}@{self.version}")
 
     def __len__(self) -> int:
         return len(self.rows)
@@ -172,7 +177,7 @@ class Dataset:
         if isinstance(at, slice):
             return self._with_rows(self.rows[at])
         places = [operator.index(at)]
-        intercept(self, places)
+        probe.intercept(self, places)
         return self._fetch_places(places)[0]
 
     def __getitems__(self, places: Sequence[SupportsIndex]) -> list[Sample]:
@@ -180,7 +185,7 @@ class Dataset:
         wanted = list(map(operator.index, places))
         if not wanted:
             return []
-        intercept(self, wanted)
+        probe.intercept(self, wanted)
         self._note_read()
 
         # After an exception the entry is not put back, so a retry does not use the failed download.

@@ -10,6 +10,9 @@ from collections.abc import Sequence
 from contextvars import ContextVar
 from typing import Any
 
+opened: set[str] = set()
+"""The versions that this process has had. Without any, no probe is needed, which would load another dataset's item."""
+
 _is_probing = ContextVar("is_probing", default=False)
 
 
@@ -21,6 +24,11 @@ def intercept(dataset: object, places: Sequence[int]) -> None:
     """A dataset calls this before it fetches samples by position."""
     if _is_probing.get():
         raise _Read(dataset, places[0])
+
+
+def has_opened(text: str) -> bool:
+    """Whether the name of an opened version contains a text."""
+    return any(text in name for name in list(opened))
 
 
 def source_of(items: Any, position: int) -> tuple[Any, int] | None:

@@ -95,10 +95,6 @@ class Lessons:
         """The open versions that these objects hold."""
         return [self._live[holder] for holder in dict.fromkeys(holders) if holder is not None and holder in self._live]
 
-    def has_open(self, text: str) -> bool:
-        """Whether the name of an open version contains a text."""
-        return any(text in name for name in list(self._live.values()))
-
     def so_far(self, judged_on: str) -> list[str]:
         """An unfinished model's training data, unless they are ambiguous. It does not reset the tracker."""
         used = list(self._read_since_run or self._opened_since_run) or sorted(set(self._live.values()))

@@ -52,6 +52,8 @@ class Training:
         self._datasets = datasets
         self._unsent = {"state": "running", **fields}
         self._sent_datasets: list[str] = []
+        self.is_sealed = False
+        """Whether the server has said that the version is already finished."""
         self._heartbeat = Heartbeat(self._beat, INTERVAL, self._has_news)
 
     def _has_news(self) -> bool:
@@ -76,6 +78,7 @@ class Training:
         body = {"space": self._space, **self._unsent, **fields}
         model: dict[str, Any] = self._client.post(f"{path_of(self._model)}/training", body, patience=patience)
         self._unsent = {}
+        self.is_sealed = bool(model.get("sealed"))
         return model
 
     def stop(self) -> dict[str, Any]:

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar
 from urllib.parse import quote
 
 from .._data.provenance import lessons
@@ -90,12 +90,13 @@ class ModelLine(Destination):
     _last_sets: Sets = field(default_factory=dict)  # of the line's last version
     _last_step: int = -1
     _data: list[str] = field(default_factory=list)  # the training data of the last model
-    _finished: set[str] = field(default_factory=set)  # the versions of its trainings
+    _finished: ClassVar[set[str]] = set()  # the models of this process, whose seals may still be on their way
 
     # The current training.
     _training: str = ""  # the version that it leads to
     _open_lines: set[str] = field(default_factory=set)  # those in which that version awaits its seal
     _diverged: dict[str, bool] = field(default_factory=dict)  # whether the last evaluation has, by set
+    _is_resumed: bool = False  # whether its version is that of a checkpoint
     _best_epoch: float | None = None
     _record: Training | None = None
 
@@ -104,8 +105,9 @@ class ModelLine(Destination):
 
     def begin_training(self, resumed: str) -> str:
         self.abandon_training(None)
-        line, _, resumed = resumed.partition("@")
-        resumed = resumed if line == self.line and resumed not in self._finished else ""
+        line, _, resumed = ("" if resumed in self._finished else resumed).partition("@")
+        resumed = resumed if line == self.line else ""
+        self._is_resumed = bool(resumed) and not self.version
         self._training = self.version or resumed or _new_version()
         self._open_lines = {self.line} if resumed or self.version else set()  # it may have no epoch left
         self.version = ""
@@ -129,7 +131,8 @@ class ModelLine(Destination):
         line = self.line + TEST_SUFFIX if is_test else self.line
         if epoch is not None:
             sets = {name: [*evaluation.figures(), *evaluation.examples] for name, evaluation in evaluations.items()}
-            if not self._training:
+            repeats_finished = self._is_resumed and self._record and self._record.is_sealed  # from an early checkpoint
+            if repeats_finished or not self._training:
                 self.begin_training("")
             self._post(f"{line}@{self._training}", sets, epoch)
             self._open_lines.add(line)
@@ -184,7 +187,7 @@ class ModelLine(Destination):
             report |= self._record.stop()
             self._record = None
         self._open_lines.discard(line)
-        self._finished.add(self._training)
+        self._finished.add(f"{line}@{self._training}")
         self._post(f"{line}@{self._training}", sets, report=report)
 
     def _post(self, model: str, sets: Sets, epoch: float | None = None, report: dict[str, Any] | None = None) -> None:

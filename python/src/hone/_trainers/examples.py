@@ -10,8 +10,7 @@ from functools import cache
 from itertools import chain, product, zip_longest
 from typing import Any
 
-from .._data.probe import source_of
-from .._data.provenance import lessons
+from .._data.probe import has_opened, source_of
 from .._outcomes.rows import encode
 from ..errors import HoneError, log
 
@@ -162,7 +161,7 @@ def _named(ranks: list[list[list[Row]]], loader: Any) -> list[Row]:
 
 def fixed_set_of(loader: Any) -> str:
     """The name of the fixed evaluation set that a loader reads, or an empty string."""
-    source = source_of(getattr(loader, "dataset", None), 0) if lessons.has_open(FIXED_SET) else None
+    source = source_of(getattr(loader, "dataset", None), 0) if has_opened(FIXED_SET) else None
     name = f"{source[0].name}@{source[0].version}" if source else ""
     return name if FIXED_SET in name else ""
 
@@ -170,7 +169,7 @@ def fixed_set_of(loader: Any) -> str:
 def _names_in(items: Any, count: int) -> list[Row]:
     """Names the first items of a loader's dataset by their samples or, unless all are read from one, by position."""
     names = []
-    for position in range(count if lessons.has_open("") else 0):
+    for position in range(count if has_opened("") else 0):
         source = source_of(items, position)
         if source is None:
             break
@@ -179,7 +178,7 @@ def _names_in(items: Any, count: int) -> list[Row]:
         example = {} if samples._shown.imported else {"example": f"r{row.round}-c{row.component}-i{row.index}"}
         names.append({"sample": row.digest, **example})
 
-    if len(names) < count and lessons.has_open(".eval@"):
+    if len(names) < count and has_opened(".eval@"):
         _warn_of_positions()
     return names if len(names) == count else [{"example": str(position)} for position in range(count)]
 

@@ -282,7 +282,8 @@ class LightningHooks(Hooks):
                 is_validation = has_test_figures and set(map(_role_in, figures)) - {""} == {VALIDATION}
                 rows = examples.pop(index, [])
                 self._add(trainer, role, index, figures, rows, is_validation=is_validation and trainer.testing)
-        self._reporter.commit(trainer.global_step, trainer.current_epoch if _is_in_fit(trainer) else None)
+        with never_raising():
+            self._reporter.commit(trainer.global_step, trainer.current_epoch if _is_in_fit(trainer) else None)
 
     on_test_start = on_validation_start
     on_test_batch_end = on_validation_batch_end
