@@ -86,7 +86,7 @@ const UnknownJob = "unknown"
 // MaxLoss bounds a posted loss, so that 10^9 of them sum without overflow.
 const MaxLoss = 1e3
 
-// WorstMetric, with the sign of the worse direction, is stored for a metric that is infinite or NaN.
+// WorstMetric is stored for a metric that is infinite or NaN, with the sign of the worse direction.
 const WorstMetric = 1e9
 
 // OutcomeColumn describes a built-in column, which outcomes have in every space in addition to the factor and

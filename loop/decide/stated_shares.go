@@ -1,8 +1,6 @@
 package decide
 
 import (
-	"math"
-
 	"hone/internal/lists"
 	"hone/loop/space"
 )
@@ -73,7 +71,7 @@ func (d *decision) levelScales() ([]float64, error) {
 		if err != nil {
 			return nil, err
 		}
-		scales[level] = math.Max(minScale, (stated*space.Whole-kept[level])/max(1, flexible[level]))
+		scales[level] = max(minScale, (stated*space.Whole-kept[level])/max(1, flexible[level]))
 	}
 	return scales, nil
 }
