@@ -106,7 +106,8 @@ func (s *State) Rivals(line, version string) (rivals []Rival) {
 		round := s.roundOf(c, from, &v)
 		for _, other := range s.Trials(name, line, round) {
 			isSweep := from.ExpectsTrials() || v.Training != nil || other.Training != nil || other.IsChosen
-			if other.Sealed && other.Version != version && other.OutrankedBy[name] == "" && isSweep {
+			hasResults := other.Rows+other.Scores > other.LateRows // otherwise this version may bring its late labels
+			if other.Sealed && other.Version != version && other.OutrankedBy[name] == "" && isSweep && hasResults {
 				rivals = append(rivals, Rival{
 					Campaign: name,
 					Space:    c.spec.Space,

@@ -233,7 +233,7 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 	s.seal(1, s.push(1, "example,correct", "a,true", "--run r", 0))
 	s.published(2)
 	s.try("", cmdutil.ExitConflict, "round 2 of campaign \"c\" was decided from net@1", "model", "unseal", "net@1", "--reason", "late")
-	s.seal(2, 0)
+	s.seal(2, s.push(2, "example,correct", "a,true", "--run r", 0))
 	s.published(3)
 
 	// A version is a delta of the one before, and outlives it.
@@ -267,7 +267,7 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 	if code, out := s.create("c", "policy: p, samples: 1"); code == 0 || !strings.Contains(out, "was deleted") {
 		t.Errorf("the name of a deleted campaign is used again: %s", out)
 	}
-	s.holds("count(*) = 1 FROM shapes.outcomes")
+	s.holds("count(*) = 2 FROM shapes.outcomes")
 	s.expect("status", 0)
 }
 
