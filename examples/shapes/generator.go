@@ -2,7 +2,6 @@ package shapes
 
 import (
 	"context"
-	"image"
 
 	"hone/dataset/media/imagefile/pngwrite"
 	"hone/gpuworker"
@@ -73,4 +72,6 @@ func (r *Renderer) Members(codes []loop.Code, seed uint64) ([]loop.Member, error
 
 // PNG encodes the image as a grayscale PNG. The generator is deterministic, so the bytes must not depend on the version
 // of Go, as those of image/png do.
-func (p *Picture) PNG() []byte { return pngwrite.Grey(p[:], image.Pt(Side, Side)) }
+func (p *Picture) PNG() []byte {
+	return pngwrite.Pixels{Width: Side, Height: Side, Channels: 1, Bits: 8}.Encode(p[:])
+}

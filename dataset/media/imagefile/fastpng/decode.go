@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"hash/adler32"
 	"hash/crc32"
 	"image"
 	"image/png"
@@ -13,6 +12,8 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/flate"
+
+	"hone/dataset/media/imagefile/internal/adler"
 )
 
 // Decode returns the image that image/png would return.
@@ -57,26 +58,25 @@ func (f *File) decodeCommon() image.Image {
 		return nil
 	}
 
-	// The decompressed stream has, for each row, a byte that names its filter and then its filtered pixels. It is put
-	// at the end of the image's own buffer, so that a finished row overwrites only rows that have been read.
+	// The decompressed stream has, for each row, a byte that names its filter and then its filtered pixels. Each row is
+	// finished while it is in the processor's cache.
 	size := int(f.rowBytes())
 	pixelBytes := channels[f.colour] * f.depth / 8
 	stride := size
 	if f.colour == rgb {
 		stride = size / 3 * 4
 	}
-	buffer := make([]byte, max(stride, 1+size)*f.Height)
-	pix := buffer[:stride*f.Height]
-	filtered := buffer[len(buffer)-(1+size)*f.Height:]
-	if !d.decompress(filtered) {
-		return nil
-	}
+	pix := make([]byte, stride*f.Height)
+	checksum := uint32(adler.Initial)
 
 	// Filters refer to the row above, which is all zeros for the first.
 	row := make([]byte, 1+size)
 	above := make([]byte, 1+size)
 	for out := range slices.Chunk(pix, stride) {
-		filtered = filtered[copy(row, filtered):]
+		if _, err := io.ReadFull(d.inflater, row); err != nil {
+			return nil
+		}
+		checksum = adler.Update(checksum, row)
 		if !unfilter(row[0], row[1:], above[1:], pixelBytes) {
 			return nil
 		}
@@ -92,27 +92,23 @@ func (f *File) decodeCommon() image.Image {
 		}
 		row, above = above, row
 	}
+	if !d.endsWith(checksum) {
+		return nil
+	}
 	return f.imageOf(pix, stride)
 }
 
-// decompress fills out. The DEFLATE stream must end there, and be followed only by its checksum.
-func (d *decoder) decompress(out []byte) bool {
-	const headerBytes, checksumBytes = 2, 4
-	end := len(d.stream) - checksumBytes
-	d.source.Reset(d.stream[headerBytes:end])
-	if err := d.inflater.(flate.Resetter).Reset(&d.source, nil); err != nil {
-		return false
-	}
-	if _, err := io.ReadFull(d.inflater, out); err != nil {
-		return false
-	}
+// The DEFLATE stream lies between zlib's header and its checksum.
+const headerBytes, checksumBytes = 2, 4
 
+// endsWith reports whether the DEFLATE stream has ended, and is followed only by this checksum.
+func (d *decoder) endsWith(checksum uint32) bool {
 	surplus, err := d.inflater.Read(make([]byte, 1))
 	hasEnded := surplus == 0 && errors.Is(err, io.EOF) && d.source.Len() == 0
-	return hasEnded && adler32.Checksum(out) == binary.BigEndian.Uint32(d.stream[end:])
+	return hasEnded && checksum == binary.BigEndian.Uint32(d.stream[len(d.stream)-checksumBytes:])
 }
 
-// open verifies the chunks and the zlib header, and collects the image data.
+// open verifies the chunks and the zlib header, and begins to decompress the image data.
 func (d *decoder) open(f *File) bool {
 	d.stream = slices.Grow(d.stream[:0], f.compressed)
 	chunkIndex := 0
@@ -138,7 +134,11 @@ func (d *decoder) open(f *File) bool {
 	// The stream needs at least its 2-byte header and its 4-byte checksum. The header must declare DEFLATE with a
 	// window of at most 32 KiB, have no preset dictionary, and be a multiple of 31 (RFC 1950).
 	s := d.stream
-	return len(s) >= 6 && s[0]&0x8f == 8 && s[1]&0x20 == 0 && binary.BigEndian.Uint16(s)%31 == 0
+	if len(s) < headerBytes+checksumBytes || s[0]&0x8f != 8 || s[1]&0x20 != 0 || binary.BigEndian.Uint16(s)%31 != 0 {
+		return false
+	}
+	d.source.Reset(s[headerBytes : len(s)-checksumBytes])
+	return d.inflater.(flate.Resetter).Reset(&d.source, nil) == nil
 }
 
 // imageOf returns the pixels as an image of the type that image/png uses for the file.
@@ -161,7 +161,14 @@ func (f *File) imageOf(pix []byte, stride int) image.Image {
 
 // addAlpha8 copies 8-bit RGB pixels to opaque RGBA pixels.
 func addAlpha8(out, row []byte) {
-	// Move a whole word for each pixel, and set its last byte. The last pixel has no fourth byte to read.
+	// Move four pixels at a time, and then a word for each, and set each pixel's last byte.
+	// The last pixel has no fourth byte to read.
+	const opaque = 0xff<<56 | 0xff<<24
+	for ; len(row) >= 14 && len(out) >= 16; row, out = row[12:], out[16:] {
+		first, second := binary.LittleEndian.Uint64(row), binary.LittleEndian.Uint64(row[6:])
+		binary.LittleEndian.PutUint64(out, first&0xffffff|first>>24<<32|opaque)
+		binary.LittleEndian.PutUint64(out[8:], second&0xffffff|second>>24<<32|opaque)
+	}
 	for ; len(row) >= 4 && len(out) >= 4; row, out = row[3:], out[4:] {
 		binary.LittleEndian.PutUint32(out, binary.LittleEndian.Uint32(row)|0xff<<24)
 	}

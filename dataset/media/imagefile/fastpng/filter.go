@@ -50,12 +50,13 @@ func unfilter(filter byte, row, above []byte, pixelBytes int) bool {
 // addBytes adds above to row, eight bytes at a time. The top bit of each byte is added separately, without a carry.
 func addBytes(row, above []byte) {
 	const topBits = 0x8080808080808080
-	for ; len(row) >= 8 && len(above) >= 8; row, above = row[8:], above[8:] {
-		a := binary.LittleEndian.Uint64(row)
-		b := binary.LittleEndian.Uint64(above)
-		binary.LittleEndian.PutUint64(row, (a&^topBits+b&^topBits)^(a^b)&topBits)
+	i := 0
+	for ; i+8 <= len(row); i += 8 {
+		a := binary.LittleEndian.Uint64(row[i : i+8])
+		b := binary.LittleEndian.Uint64(above[i : i+8])
+		binary.LittleEndian.PutUint64(row[i:i+8], (a&^topBits+b&^topBits)^(a^b)&topBits)
 	}
-	for i := range row {
+	for ; i < len(row); i++ {
 		row[i] += above[i]
 	}
 }

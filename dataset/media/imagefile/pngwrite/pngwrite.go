@@ -8,13 +8,19 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"image"
+	"slices"
 	"sync"
 
-	"github.com/klauspost/compress/zlib"
+	"github.com/klauspost/compress/flate"
+
+	"hone/dataset/media/imagefile/internal/adler"
 )
 
-// FilterUp is the first byte of a row that holds its difference from the row above.
-const FilterUp = 2
+// The first byte of a row names its filter, which stores each byte as its difference from a prediction.
+const (
+	FilterUp      = 2 // predicts the byte above
+	filterAverage = 3 // predicts the mean of the bytes above and to the left
+)
 
 // Layout describes the pixels, in the terms of PNG's header.
 type Layout struct {
@@ -31,35 +37,61 @@ type compressors struct {
 }
 
 var (
-	withoutMatches = compressors{level: zlib.HuffmanOnly}
-	withMatches    = compressors{level: zlib.BestSpeed}
+	withoutMatches = compressors{level: flate.HuffmanOnly}
+	withMatches    = compressors{level: flate.BestSpeed}
 )
 
-func (c *compressors) compress(data []byte) []byte {
-	w, isReused := c.pool.Get().(*zlib.Writer)
+// appendStream appends the data to file as a DEFLATE stream.
+func (c *compressors) appendStream(file, data []byte) []byte {
+	w, isReused := c.pool.Get().(*flate.Writer)
 	if !isReused {
-		w, _ = zlib.NewWriterLevel(nil, c.level) // the level is valid
+		w, _ = flate.NewWriter(nil, c.level) // the level is valid
 	}
 	defer c.pool.Put(w)
 
-	var stream bytes.Buffer
-	w.Reset(&stream)
+	stream := bytes.NewBuffer(file)
+	w.Reset(stream)
 	_, _ = w.Write(data) // writing to memory does not fail
 	_ = w.Close()
 	return stream.Bytes()
 }
 
-// compress searches for repeated bytes only in an image with flat regions. In noise, that search finds nothing, and the
-// library would then store the rows without any compression.
-func compress(rows []byte) []byte {
-	stream := withoutMatches.compress(rows)
-	if isNoisy := len(stream) > len(rows)/2; isNoisy {
-		return stream
+// compressBest searches for repeated bytes unless the rows are noisy, which means that more than this share of their size
+// remains without a search. In noise, the search finds nothing, and the library then stores the rows uncompressed.
+func compressBest(rows []byte, noisy float64) (stream []byte, by *compressors) {
+	stream = withoutMatches.appendStream(make([]byte, 0, len(rows)), rows)
+	if float64(len(stream)) > noisy*float64(len(rows)) {
+		return stream, &withoutMatches
 	}
-	if searched := withMatches.compress(rows); len(searched) < len(stream) {
-		return searched
+	if searched := withMatches.appendStream(nil, rows); len(searched) < len(stream) {
+		return searched, &withMatches
 	}
-	return stream
+	return stream, &withoutMatches
+}
+
+// A large image is compressed once, in the way that suits a probe: evenly spaced strips of its rows.
+const (
+	probeStrips = 16
+	probeStrip  = 2 << 10 // bytes
+	maxUnprobed = 4 * probeStrips * probeStrip
+)
+
+// appendCompressed appends the compressed rows to file.
+func appendCompressed(file, rows []byte) []byte {
+	if len(rows) <= maxUnprobed {
+		stream, _ := compressBest(rows, 0.5)
+		return append(file, stream...)
+	}
+
+	probe := make([]byte, 0, probeStrips*probeStrip)
+	spacing := len(rows) / probeStrips
+	for i := range probeStrips {
+		probe = append(probe, rows[i*spacing+spacing/2:][:probeStrip]...)
+	}
+	stream, by := compressBest(probe, 1) // a search of the probe costs little
+
+	expected := len(rows) / len(probe) * len(stream)
+	return by.appendStream(slices.Grow(file, expected+expected/8), rows)
 }
 
 // File returns a file with rows that are already filtered.
@@ -76,29 +108,23 @@ func File(layout Layout, filteredRows []byte) []byte {
 		file = AppendChunk(file, "tRNS", layout.Alphas)
 	}
 
-	file = AppendChunk(file, "IDAT", compress(filteredRows))
+	start := len(file)
+	file = append(beginChunk(file, "IDAT"), 0x78, 0x01) // zlib's header: DEFLATE, at the fastest level
+	file = appendCompressed(file, filteredRows)
+	file = endChunk(binary.BigEndian.AppendUint32(file, adler.Update(adler.Initial, filteredRows)), start)
 	return AppendChunk(file, "IEND", nil)
-}
-
-// Grey returns a file of 8-bit grey pixels, which are given row by row.
-func Grey(pixels []byte, size image.Point) []byte {
-	rows := make([]byte, 0, len(pixels)+size.Y)
-	above := make([]byte, size.X)
-	for y := range size.Y {
-		row := pixels[y*size.X:][:size.X]
-		rows = append(rows, FilterUp)
-		for x, value := range row {
-			rows = append(rows, value-above[x])
-		}
-		above = row
-	}
-	return File(Layout{Size: size, Depth: 8}, rows)
 }
 
 // AppendChunk appends a chunk to a PNG file.
 func AppendChunk(file []byte, name string, data []byte) []byte {
-	file = binary.BigEndian.AppendUint32(file, uint32(len(data)))
-	start := len(file)
-	file = append(append(file, name...), data...)
-	return binary.BigEndian.AppendUint32(file, crc32.ChecksumIEEE(file[start:]))
+	return endChunk(append(beginChunk(file, name), data...), len(file))
+}
+
+// beginChunk appends room for a chunk's length, and its name.
+func beginChunk(file []byte, name string) []byte { return append(append(file, 0, 0, 0, 0), name...) }
+
+// endChunk completes the last chunk, which begins at start.
+func endChunk(file []byte, start int) []byte {
+	binary.BigEndian.PutUint32(file[start:], uint32(len(file)-start-8))
+	return binary.BigEndian.AppendUint32(file, crc32.ChecksumIEEE(file[start+4:]))
 }
