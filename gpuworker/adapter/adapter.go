@@ -30,6 +30,7 @@ func UnitOf(work gpuworker.Work) program.Unit {
 		Space:        work.Space,
 		Block:        work.Block,
 		Offset:       work.Offset,
+		IsRetry:      work.Unit.Attempt > 0,
 		Taken:        work.Take,
 		Begun:        work.Begin,
 		Took:         work.Took,

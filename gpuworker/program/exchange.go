@@ -13,7 +13,7 @@ import (
 )
 
 // extensions is the value of HONE_EXTENSIONS: the optional parts of the protocol that this build accepts.
-const extensions = "concurrency,inline,usage,waiting"
+const extensions = "concurrency,inline,pixels,usage,waiting"
 
 // exchange is a request that has been sent to a process, and the source of its responses.
 //

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"hone/gpuworker/program/child"
@@ -13,7 +14,6 @@ import (
 	"hone/gpuworker/program/placeholder"
 	"hone/gpuworker/program/warm"
 	"hone/internal/fulldisk"
-	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -21,7 +21,13 @@ import (
 type Generator struct {
 	pool   *pool
 	script *script // nil if the program speaks the protocol
+	// hasMade is set by each sample, and cleared when processes stop at one sample after another.
+	hasMade atomic.Bool
+	decay   decayWatch
 }
+
+// emitFunc takes a finished sample.
+type emitFunc = func(index uint64, members []loop.Member) error
 
 // Unit is a batch of samples for a generator to make.
 type Unit struct {
@@ -39,13 +45,16 @@ type Unit struct {
 	Block int
 	// Offset plus a sample's index is its position in the campaign, which selects its line of {lines=FILE}.
 	Offset uint64
+	// IsRetry means that an earlier attempt at these samples was rejected.
+	IsRetry bool
 
 	// The remaining fields are optional callbacks.
 
 	// Taken, if set, is called when the unit has been assigned to a process.
 	Taken func()
 	// Begun, if set, is called when a process begins the unit; earlier time is not charged to the unit. loading is
-	// the startup time of that process, reported only with its first unit.
+	// the startup time of that process, reported only with its first unit. It is called again for each further process
+	// that continues the unit.
 	Begun func(loading time.Duration)
 	// Took, if set, is called with the working time that the program reports for the unit. A program may batch
 	// samples of several units together.
@@ -89,7 +98,7 @@ type AssetSource interface {
 func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	o.isGenerator = true
 	folder := child.FolderOf(ctx)
-	g := &Generator{}
+	g := &Generator{decay: decayWatch{openedAt: time.Now()}}
 	command, isCold := placeholder.CutColdMark(o.Command) // the mark does not count towards the version
 	var err error
 	g.script, o.Command, err = parseScript(command, folder)
@@ -186,35 +195,51 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 		}
 	}
 
-	encode := encodeUnit
 	if g.script != nil {
-		encode = func(string, *Unit) ([]byte, error) { return nil, nil } // the calls are sent one by one
 		g.script.warnOnce(&u)
 	}
-	err := g.pool.do(ctx, request{
-		id:        u.ID,
-		samples:   len(u.Samples),
-		onSent:    u.Taken,
-		onUsage:   u.Used,
-		onWaiting: u.Waits,
-		encode:    func(dir string) ([]byte, error) { return encode(dir, &u) },
-		receive: func(ctx context.Context, x *exchange, dir string) error {
-			err := g.receive(ctx, x, dir, &u, emit)
-			if err != nil && !fulldisk.IsNamedIn(err.Error()) {
-				if full := fulldisk.Check(dir); full != nil {
-					return fmt.Errorf("%w; %w", full, err)
-				}
-			}
-			return err
-		},
-	})
-	if err == nil && g.script != nil && g.script.starter != nil {
-		err = g.script.starter.FinishUnit(u.ID, u.hadWarmCall)
+	err := g.makeWithRestarts(ctx, &u, emit)
+	mayBeDelivered := err == nil || ctx.Err() != nil || isStop(err)
+	if mayBeDelivered && g.script != nil && g.script.starter != nil {
+		err = cmp.Or(g.script.starter.FinishUnit(u.ID, u.hadWarmCall), err)
 	}
 	if err != nil {
 		return fmt.Errorf("generator %s: %w", g.pool.o.Name, err)
 	}
 	return nil
+}
+
+// request has one process make the samples of u. It returns a stopError if that process ends or hangs meanwhile.
+func (g *Generator) request(ctx context.Context, u *Unit, lifetime int, isAlone bool, emit emitFunc) error {
+	encode := encodeUnit
+	if g.script != nil {
+		encode = func(string, *Unit) ([]byte, error) { return nil, nil } // the calls are sent one by one
+	}
+	return g.pool.do(ctx, request{
+		id:           u.ID,
+		samples:      len(u.Samples),
+		lifetime:     lifetime,
+		noPipelining: isAlone,
+		onSent:       u.Taken,
+		onUsage:      u.Used,
+		onWaiting:    u.Waits,
+		encode:       func(dir string) ([]byte, error) { return encode(dir, u) },
+		receive: func(ctx context.Context, x *exchange, dir string) error {
+			err := g.receive(ctx, x, dir, u, emit)
+			if err != nil && !fulldisk.IsNamedIn(err.Error()) {
+				if full := fulldisk.Check(dir); full != nil {
+					return fmt.Errorf("%w; %w", full, err)
+				}
+			}
+			if isStop(err) {
+				return stopError{err}
+			}
+			if err == nil && g.script == nil {
+				g.decay.await(madeRequest{unit: u.ID, process: x.process, samples: len(u.Samples)})
+			}
+			return err
+		},
+	})
 }
 
 // encodeUnit returns the "unit" message.
@@ -237,150 +262,4 @@ func encodeUnit(dir string, u *Unit) ([]byte, error) {
 		message.Samples = append(message.Samples, requestedSample{s.Index, seedText(s.Seed), c, s.Assets})
 	}
 	return encodeLine(message)
-}
-
-// pending maps the index of each of the unit's samples to true, for "not answered yet". markAnswered sets it to false,
-// so that a repeated index can be told from an unknown one.
-func (u *Unit) pending() map[uint64]bool {
-	return lists.Set(lists.Map(u.Samples, func(s Sample) uint64 { return s.Index }))
-}
-
-// receive reads a process's responses for a unit and emits the samples. The process sends one "sample" message for each
-// and then "done", or "failed" at any point. dir is the directory in which it writes the unit's files.
-//
-// An error is returned at once, except that of a failed sample. That one is kept in unitErr until "done", so that the
-// process has no responses left and can take another unit. [pool.do] lists what each error means for the process.
-func (g *Generator) receive(
-	ctx context.Context, x *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error,
-) error {
-	pending := u.pending()
-	files, err := newCollector(dir)
-	if err != nil {
-		return err
-	}
-	defer files.close()
-
-	if u.Begun != nil {
-		u.Begun(x.loadTime)
-	}
-
-	if g.script != nil {
-		return g.runScript(ctx, x, g.script.outputOf(dir, u), files, emit)
-	}
-
-	var unitErr error
-	for {
-		var (
-			response sample
-			end      unitDone
-			failure  failed
-		)
-		kind, err := x.next(ctx, map[string]any{"sample": &response, "done": &end, "failed": &failure})
-		switch {
-		case err != nil:
-			return g.withFirstPending(err, x, u, pending)
-		case kind == "failed":
-			return g.withFirstPending(failedError(failure), x, u, pending)
-		case kind == "done":
-			if end.Millis != nil && u.Took != nil {
-				u.Took(time.Duration(*end.Millis) * time.Millisecond)
-			}
-			return cmp.Or(validateDone(end.done, len(u.Samples), pending), unitErr)
-		}
-
-		// The response is a sample. Once the unit has failed, further samples are only counted.
-		if err := response.validate(); err != nil {
-			return err
-		}
-		if err := markAnswered(response.Index, len(u.Samples), pending); err != nil {
-			return err
-		}
-		x.restartTimeout()
-		if unitErr != nil {
-			continue
-		}
-		if response.Error != nil {
-			unitErr = g.sampleFailed(u, *response.Index, *response.Error)
-			continue
-		}
-
-		// The sample has files. Check that they include every declared output, and emit them.
-		for _, name := range g.pool.description.Outputs {
-			if _, ok := response.Files[name]; !ok {
-				return RuleOutputs.violated(fmt.Sprintf("%s in every sample, as the description says", name),
-					fmt.Sprintf("sample %d without it", *response.Index)).
-					withRemedy("name every member in files, or leave it out of outputs")
-			}
-		}
-
-		if err := files.emitSample(u, *response.Index, response.Files, emit); err != nil {
-			return err
-		}
-	}
-}
-
-// sampleFailed reports a failed sample, and returns an error if the whole unit fails with it.
-func (g *Generator) sampleFailed(u *Unit, index uint64, reason string) error {
-	factors := g.factorsOf(u, index)
-	unitErr := failedError(failed{Error: fmt.Sprintf("sample %d: %s", index, reason)})
-	// Programs in a Room share GPU memory. A lack of it, or of disk space, is not the sample's fault, so the unit fails.
-	if u.Failed == nil || fulldisk.IsNamedIn(reason) || (g.pool.o.Room != nil && LacksMemory(unitErr)) {
-		return withSample(unitErr, "the sample", factors)
-	}
-	if err := u.Failed(index, &sampleError{reason: reason, factors: factors}); err != nil {
-		return withSample(failedError(failed{Error: err.Error()}), "the sample", factors)
-	}
-	return nil
-}
-
-// markAnswered marks an index as answered. An unknown or repeated index is a violation.
-func markAnswered(index *uint64, requested int, pending map[uint64]bool) error {
-	violation := func(got string) error {
-		return RuleIndices.violated(eachOnce(requested), got).
-			withRemedy("answer with the index of the sample in the unit")
-	}
-	if index == nil {
-		return violation("one without an index")
-	}
-
-	unanswered, known := pending[*index]
-	switch {
-	case !known:
-		return violation(fmt.Sprintf("index %d, which was not asked for", *index))
-	case !unanswered:
-		return violation(fmt.Sprintf("index %d a second time", *index))
-	}
-
-	pending[*index] = false
-	return nil
-}
-
-// eachOnce describes what RuleIndices expects, for error messages.
-func eachOnce(requested int) string {
-	return fmt.Sprintf("each of the %d samples that were asked for, once", requested)
-}
-
-// validateDone validates a "done" message: every requested sample has been answered, and the count agrees.
-func validateDone(end done, requested int, pending map[uint64]bool) error {
-	for _, index := range lists.SortedKeys(pending) {
-		if pending[index] {
-			return RuleIndices.violated(eachOnce(requested), fmt.Sprintf("\"done\" before index %d", index)).
-				withRemedy(`if a sample cannot be made, answer {"type":"sample","index":N,"error":"why"}; if the unit cannot, {"type":"failed","error":"why"}`)
-		}
-	}
-
-	if end.Samples == nil || *end.Samples != requested {
-		got := "none"
-		if end.Samples != nil {
-			got = fmt.Sprint(*end.Samples)
-		}
-		return RuleIndices.violated(fmt.Sprintf("\"done\" with samples %d", requested), got).
-			withRemedy("count the lines that were answered")
-	}
-	return nil
-}
-
-// failedError converts a "failed" message to a violation of RuleMade.
-func failedError(f failed) error {
-	return RuleMade.violated("an answer", "the program says that it failed: "+cmp.Or(f.Error, "without a reason"))
 }

@@ -68,6 +68,11 @@ func hostile(mode string) {
 		}
 	}
 
+	if fault, ok := strings.CutPrefix(mode, fragileMode); ok {
+		fragile(fault)
+		return
+	}
+
 	say := func(format string, args ...any) { fmt.Printf(format+"\n", args...) }
 	switch mode {
 	case "exits at start":

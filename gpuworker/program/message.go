@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hone/dataset/media/imagefile/pngwrite"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -90,12 +91,13 @@ type (
 		Deterministic bool                 `json:"deterministic"` // generators only
 		Batch         int                  `json:"batch"`
 		Concurrency   int                  `json:"concurrency"`
-		Memory        int64                `json:"memory"`     // generators only
-		Settings      loop.Choices         `json:"settings"`   // generators only
-		Scores        []string             `json:"scores"`     // gates only
-		Parameters    []loop.GateParameter `json:"parameters"` // gates only
-		Checks        []Check              `json:"checks"`     // gates only
-		FitShare      float64              `json:"fit_share"`  // gates only
+		Memory        int64                `json:"memory"`        // generators only
+		Settings      loop.Choices         `json:"settings"`      // generators only
+		RestartAfter  int                  `json:"restart_after"` // generators only
+		Scores        []string             `json:"scores"`        // gates only
+		Parameters    []loop.GateParameter `json:"parameters"`    // gates only
+		Checks        []Check              `json:"checks"`        // gates only
+		FitShare      float64              `json:"fit_share"`     // gates only
 	}
 
 	// In a response, ID names the request. Only a concurrent program must set it.
@@ -104,7 +106,9 @@ type (
 		Type  string            `json:"type"`
 		Index *uint64           `json:"index"`
 		Files map[string]string `json:"files"`
-		Error *string           `json:"error"` // in place of files
+		// Pixels describes those of the files that have raw pixels.
+		Pixels map[string]pngwrite.Pixels `json:"pixels"`
+		Error  *string                    `json:"error"` // in place of files
 	}
 
 	verdict struct {
@@ -278,6 +282,8 @@ func (d *description) validate() error {
 	case d.Concurrency > 0 && d.Batch > 0:
 		return RuleDescription.violated("batch or concurrency", "both").
 			withRemedy("a batch ends with its slowest sample, and concurrent samples do not; leave one out")
+	case d.RestartAfter < 0:
+		return RuleDescription.violated("a number of samples in restart_after", strconv.Itoa(d.RestartAfter))
 	case len(d.Scores) > maxScores:
 		return RuleDescription.tooMany("scores", len(d.Scores), maxScores)
 	}
@@ -316,11 +322,16 @@ func (d *description) need() loop.Need {
 	return loop.Need{Batch: cmp.Or(d.Batch, d.Concurrency), Memory: d.Memory}
 }
 
-// validate rejects a sample that has both files and an error.
+// validate rejects a sample that has both files and an error, or pixels that belong to no PNG file.
 func (s *sample) validate() error {
 	if s.Error != nil && s.Files != nil {
 		return RuleMessages.violated("a sample with files or with an error", "both").
 			withRemedy("leave files out where the sample has failed")
+	}
+	for name := range s.Pixels {
+		if _, isFile := s.Files[name]; !isFile || !strings.HasSuffix(name, ".png") {
+			return RuleMessages.violated("the name of one of the sample's PNG files in pixels", quoted(name))
+		}
 	}
 	return nil
 }

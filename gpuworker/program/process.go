@@ -59,7 +59,8 @@ type process struct {
 	// the process may not send one.
 	onMore func(samples int)
 	// written is closed when all sent lines have been written.
-	written chan struct{}
+	written  chan struct{}
+	verdicts verdictCounts
 
 	// Once the process has a request, the pool's mu guards all fields below.
 
@@ -77,6 +78,8 @@ type process struct {
 	credit       int           // how many more samples it can take; see [turn]
 	noPipelining bool          // it must get no second request for now
 	broken       bool          // it is being terminated
+	sent         int           // samples in all its requests
+	isRetired    bool          // it must get no further request
 }
 
 // closedChan is a channel that is already closed.

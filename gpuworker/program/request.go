@@ -25,6 +25,8 @@ type request struct {
 	receive func(ctx context.Context, x *exchange, dir string) error
 	// samples is the number of samples in the request.
 	samples int
+	// lifetime, if positive, is the most samples that the process may have been sent, including these.
+	lifetime int
 	// isGate marks the request of a gate.
 	isGate bool
 	// onSent is called once the request has been sent to a process.
@@ -265,6 +267,9 @@ func (p *pool) dispatch(ctx context.Context, req *request, payload []byte) (*tur
 		}
 
 		process, err := p.acquireOrPipeline(ctx, req)
+		for err == nil && p.stopIfSpent(process, req) {
+			process, err = p.acquireOrPipeline(ctx, req)
+		}
 		if err == nil {
 			p.mu.Lock()
 			defer p.mu.Unlock()
@@ -278,6 +283,29 @@ func (p *pool) dispatch(ctx context.Context, req *request, payload []byte) (*tur
 			return nil, err
 		}
 	}
+}
+
+// isSpent reports whether a process must be replaced before the request. The caller holds the pool's mu.
+func (p *process) isSpent(req *request) bool {
+	return p.isRetired || (req.lifetime > 0 && p.sent > 0 && p.sent+req.samples > req.lifetime)
+}
+
+// retire has a process replaced before its next request.
+func (p *pool) retire(process *process) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	process.isRetired = true
+}
+
+// stopIfSpent stops an acquired process that must not get the request, and reports whether it did.
+func (p *pool) stopIfSpent(process *process, req *request) bool {
+	p.mu.Lock()
+	isSpent := process.isSpent(req)
+	p.mu.Unlock()
+	if isSpent {
+		process.stop()
+	}
+	return isSpent
 }
 
 // acquireOrPipeline is like acquire, but returns errMore as soon as a busy process can take the request: in a Room the
@@ -326,7 +354,7 @@ func (p *pool) pipelineTarget(req *request) (best *process) {
 			}
 
 			wantsMore := process.credit > 0 && process.outstanding > 0
-			canTakeMore := wantsMore && !process.noPipelining && !process.broken
+			canTakeMore := wantsMore && !process.noPipelining && !process.broken && !process.isSpent(req)
 			if canTakeMore && (best == nil || process.credit > best.credit) {
 				best = process
 			}
@@ -359,6 +387,7 @@ func (p *pool) send(process *process, req *request, payload []byte) *turn {
 	}
 
 	process.outstanding++
+	process.sent += req.samples
 	process.noPipelining = req.noPipelining
 	process.exchanges.add(t.exchange)
 	process.send(payload)

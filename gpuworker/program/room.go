@@ -231,6 +231,16 @@ func (r *Room) makeExclusiveIfOutOfMemory(res *resident, violation *ProtocolViol
 	return true
 }
 
+// isCrowded reports whether other programs are on a process's GPU. It is false for a nil Room.
+func (r *Room) isCrowded(res *resident) bool {
+	if r == nil {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.sharesGPU(res)
+}
+
 // sharesGPU reports whether other programs are on a process's GPU. The caller holds mu.
 func (r *Room) sharesGPU(res *resident) bool {
 	return slices.ContainsFunc(r.residents, func(o *resident) bool {

@@ -269,7 +269,7 @@ func taken(t *testing.T, text string) error {
 			t.Fatal(err)
 		}
 		defer files.close()
-		_, err = files.members(s.Files)
+		_, err = files.members(s.Files, nil)
 		return err
 	case "done":
 		return validateDone(e.done, 0, nil)

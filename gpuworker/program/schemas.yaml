@@ -109,6 +109,10 @@ generator:
           type: boolean
           default: false
         concurrency: *concurrency
+        restart_after:
+          description: "The most samples that one process makes before Hone replaces it. 0: no limit."
+          type: integer
+          minimum: 0
         batch:
           description: >-
             The batch size: how many samples the program makes in the time of one. Units are sized in multiples of it
@@ -209,6 +213,22 @@ generator:
           maxProperties: 64
           propertyNames: {$ref: "#/$defs/member"}
           additionalProperties: {type: string, minLength: 1}
+        pixels:
+          description: >-
+            Describes those PNG members whose files have raw pixels, which Hone encodes. Allowed only if HONE_EXTENSIONS
+            lists pixels.
+          type: object
+          propertyNames: {$ref: "#/$defs/member"}
+          additionalProperties:
+            type: object
+            required: [width, height, channels, bits]
+            additionalProperties: false
+            properties:
+              width: {type: integer, minimum: 1}
+              height: {type: integer, minimum: 1}
+              channels: {description: "1: grey. 2: grey and alpha. 3: RGB. 4: RGBA.", enum: [1, 2, 3, 4]}
+              bits: {description: A value of 16 bits is little-endian., enum: [8, 16]}
+              planar: {description: All values of the first channel come first., type: boolean, default: false}
         error:
           description: >-
             Why the sample could not be made, in place of files. It costs this sample an attempt. Allowed only if

@@ -9,11 +9,14 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 
+	"hone/dataset/media/imagefile/pngwrite"
 	"hone/gpuworker/program/child"
 	"hone/internal/filelock"
 	"hone/internal/filetree"
@@ -120,10 +123,10 @@ func (s *scratch) remove(dir string) error {
 	return filetree.RemoveAll(dir)
 }
 
-// collector reads the files of one unit's samples.
+// collector reads the files of one unit's samples. It is safe for concurrent use.
 type collector struct {
 	root *os.Root
-	seen map[string]bool // the paths that have been read
+	seen sync.Map // the paths that have been read
 }
 
 func newCollector(dir string) (*collector, error) {
@@ -131,13 +134,14 @@ func newCollector(dir string) (*collector, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the unit's directory: %w", err)
 	}
-	return &collector{root: root, seen: map[string]bool{}}, nil
+	return &collector{root: root}, nil
 }
 
 func (c *collector) close() { _ = c.root.Close() }
 
-// members reads a sample's files, given by member name. Its errors are violations of RuleFiles.
-func (c *collector) members(files map[string]string) ([]loop.Member, error) {
+// members reads a sample's files, given by member name, and encodes those that are in pixels. Its errors are
+// violations of RuleFiles.
+func (c *collector) members(files map[string]string, pixels map[string]pngwrite.Pixels) ([]loop.Member, error) {
 	if len(files) == 0 || len(files) > loopsample.MaxMembers {
 		return nil, RuleFiles.violated(fmt.Sprintf("1 to %d files for a sample", loopsample.MaxMembers),
 			strconv.Itoa(len(files))).
@@ -152,39 +156,51 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 			return nil, RuleFiles.violated("a member's name", err.Error())
 		}
 
-		// With the protocol extension "inline", a data URL takes the place of a path.
-		if encoded, ok := strings.CutPrefix(path, "data:;base64,"); ok {
-			content, err := base64.StdEncoding.DecodeString(encoded)
-			remaining -= int64(len(content))
-			if err != nil || remaining < 0 {
-				return nil, RuleFiles.violated("padded base64, within the size limit of a sample", quoted(path))
-			}
-			members = append(members, loop.Member{Ext: name, Bytes: content})
-			continue
+		var content []byte
+		var err error
+		if layout, isRaw := pixels[name]; isRaw {
+			content, err = c.encode(name, path, layout)
+		} else {
+			content, err = c.content(name, path, remaining, nil)
 		}
-
-		if !filepath.IsLocal(path) {
-			return nil, RuleFiles.violated("a path below dir for "+name, quoted(path)).
-				withRemedy("paths are relative to the unit's dir and stay in it")
-		}
-
-		clean := filepath.Clean(path)
-		if c.seen[clean] {
-			return nil, RuleFiles.violated("a file of its own for every member of every sample",
-				quoted(path)+" a second time").
-				withRemedy("Hone may still be reading it; put the index into its name")
-		}
-		c.seen[clean] = true
-
-		b, err := c.read(path, remaining)
 		if err != nil {
 			return nil, err
 		}
-		remaining -= int64(len(b))
-		members = append(members, loop.Member{Ext: name, Bytes: b})
+		if size := int64(len(content)); size > remaining {
+			return nil, oversize(name, size, remaining)
+		}
+		remaining -= int64(len(content))
+		members = append(members, loop.Member{Ext: name, Bytes: content})
 	}
 
 	return members, nil
+}
+
+// inlinePrefix begins the data URL that takes the place of a path, with the protocol extension "inline".
+const inlinePrefix = "data:;base64,"
+
+func isInline(path string) bool { return strings.HasPrefix(path, inlinePrefix) }
+
+// content returns the bytes in a data URL, or those of a file that has at most limit. It may reuse the buffer.
+func (c *collector) content(name, path string, limit int64, buffer []byte) ([]byte, error) {
+	if isInline(path) {
+		content, err := base64.StdEncoding.DecodeString(path[len(inlinePrefix):])
+		if err != nil {
+			return nil, RuleFiles.violated("padded base64", quoted(path))
+		}
+		return content, nil
+	}
+
+	if !filepath.IsLocal(path) {
+		return nil, RuleFiles.violated("a path below dir for "+name, quoted(path)).
+			withRemedy("paths are relative to the unit's dir and stay in it")
+	}
+	if _, isSeen := c.seen.LoadOrStore(filepath.Clean(path), true); isSeen {
+		return nil, RuleFiles.violated("a file of its own for every member of every sample",
+			quoted(path)+" a second time").
+			withRemedy("Hone may still be reading it; put the index into its name")
+	}
+	return c.read(path, limit, buffer)
 }
 
 // oversizeError is the violation of a sample that has at least size bytes, which is above the limit.
@@ -195,12 +211,18 @@ type oversizeError struct {
 
 func (e oversizeError) Unwrap() error { return e.error }
 
-// emitSample reads a sample's files and emits it. If the unit takes failed samples, one above the size limit is such a
-// sample, so that the rest of the unit is not made again.
-func (c *collector) emitSample(
-	u *Unit, index uint64, files map[string]string, emit func(uint64, []loop.Member) error,
-) error {
-	members, err := c.members(files)
+// oversize returns the error of a file that is larger than the bytes that remain for its sample.
+func oversize(file string, size, remaining int64) error {
+	violation := RuleFiles.violated(fmt.Sprintf("at most %d bytes in a sample", loopsample.MaxSampleBytes),
+		fmt.Sprintf("%s of %d bytes", quoted(file), size)).
+		withRemedy("make the sample smaller, or split it into several")
+	return oversizeError{error: violation, size: max(0, loopsample.MaxSampleBytes-remaining) + size}
+}
+
+// emitSample emits a sample whose members await returns. If the unit takes failed samples, one above the size limit is
+// such a sample, so that the rest of the unit is not made again.
+func emitSample(u *Unit, index uint64, await func() ([]loop.Member, error), emit emitFunc) error {
+	members, err := await()
 	if oversize, ok := errors.AsType[oversizeError](err); ok && u.Failed != nil {
 		return u.Failed(index, loopsample.TooLargeError(oversize.size))
 	}
@@ -211,7 +233,7 @@ func (c *collector) emitSample(
 }
 
 // read reads a regular file of at most limit bytes. Larger files and other file types are rejected unread.
-func (c *collector) read(path string, limit int64) ([]byte, error) {
+func (c *collector) read(path string, limit int64, buffer []byte) ([]byte, error) {
 	const closeFirst = "write and close the file before its sample's line"
 	violation := func(expected, got, remedy string) ([]byte, error) {
 		return nil, RuleFiles.violated(expected, got).withRemedy(remedy)
@@ -247,13 +269,10 @@ func (c *collector) read(path string, limit int64) ([]byte, error) {
 	}
 
 	if opened.Size() > limit {
-		_, err := violation(fmt.Sprintf("at most %d bytes in a sample", loopsample.MaxSampleBytes),
-			fmt.Sprintf("%s of %d bytes", quoted(path), opened.Size()),
-			"make the sample smaller, or split it into several")
-		return nil, oversizeError{error: err, size: loopsample.MaxSampleBytes - limit + opened.Size()}
+		return nil, oversize(path, opened.Size(), limit)
 	}
 
-	b := make([]byte, opened.Size())
+	b := slices.Grow(buffer[:0], int(opened.Size()))[:opened.Size()]
 	if _, err := io.ReadFull(f, b); err != nil {
 		return violation("a file that stays as it is", cause(err), closeFirst)
 	}

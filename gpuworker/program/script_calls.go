@@ -60,11 +60,11 @@ func (g *Generator) runScript(
 			return g.withCall(err, o, c)
 		}
 		if failure != nil {
-			unitErr = g.sampleFailed(o.unit, index, failure.Error())
+			unitErr = g.sampleFailed(x, o.unit, index, failure.Error())
 			continue
 		}
 
-		if err := files.emitSample(o.unit, index, paths, emit); err != nil {
+		if err := emitSample(o.unit, index, files.startReading(&sample{Files: paths}), emit); err != nil {
 			return err
 		}
 	}

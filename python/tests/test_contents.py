@@ -2,69 +2,52 @@
 
 import io
 import struct
-import zlib
 from typing import Any
 
+import numpy as np
 import pytest
+from PIL import Image
 
-from hone._data.serialize import contents, writer
+from hone._data.serialize import as_file, contents, writer
 
-
-class Array:
-    """A minimal stand-in for a numpy image: rows of bytes."""
-
-    def __init__(self, rows: list[bytes], channels: int = 0) -> None:
-        self.rows = rows
-        width = len(rows[0]) // max(1, channels)
-        self.shape = (len(rows), width, *([channels] if channels else []))
-        self.ndim, self.size = len(self.shape), 1
-        self.dtype = Type()
-
-    def __iter__(self) -> Any:
-        return iter(Row(row) for row in self.rows)
-
-    def copy(self, _: str = "") -> Array:
-        return Array(list(self.rows), channels=self.shape[2] if self.ndim == 3 else 0)
-
-    def astype(self, _: str) -> Array:
-        return self
-
-    def tobytes(self) -> bytes:
-        return b"".join(self.rows)
-
-    def tolist(self) -> list[list[int]]:
-        return [list(row) for row in self.rows]
+RGB = np.arange(24, dtype="uint8").reshape(2, 4, 3)
 
 
-class Type:
-    kind, itemsize = "u", 1
+@pytest.mark.parametrize(
+    ("value", "data", "channels", "bits", "planar"),
+    [
+        (RGB, RGB, 3, 8, False),
+        (RGB[..., ::-1], RGB[..., ::-1], 3, 8, False),
+        (RGB.transpose(2, 0, 1).copy().transpose(1, 2, 0), RGB.transpose(2, 0, 1), 3, 8, True),
+        (RGB[..., 0].astype("uint16"), RGB[..., 0].astype("<u2"), 1, 16, False),
+        (Image.fromarray(RGB), RGB, 3, 8, False),
+        (Image.fromarray(RGB[..., 0].astype("uint16")), RGB[..., 0].astype("<u2"), 1, 16, False),
+    ],
+)
+def test_a_png_is_left_to_the_worker(value: Any, data: Any, channels: int, bits: int, planar: bool) -> None:
+    raw = writer("image.png", value)()
+    assert bytes(raw.data) == data.tobytes()
+    assert raw.layout == {"width": 4, "height": 2, "channels": channels, "bits": bits, "planar": planar}
+    assert (np.asarray(Image.open(io.BytesIO(as_file("image.png", raw)))) == np.asarray(value)).all()
 
-    def __eq__(self, other: object) -> bool:
-        return other == "uint8"
 
-    def __hash__(self) -> int:
-        return 0
-
-
-class Row(bytes):
-    def tobytes(self) -> bytes:
-        return bytes(self)
+def test_a_picture_keeps_its_palette_and_its_transparent_colour() -> None:
+    keyed = Image.fromarray(RGB)
+    keyed.info["transparency"] = (0, 1, 2)
+    assert Image.open(io.BytesIO(writer("a.png", keyed)())).info["transparency"] == (0, 1, 2)
+    assert Image.open(io.BytesIO(writer("a.png", keyed.convert("P"))())).mode == "P"
 
 
-def test_an_array_becomes_a_png() -> None:
-    png = contents("image.png", Array([bytes([1, 2, 3, 4, 5, 6]), bytes(6)], channels=3))
-    assert png[:8] == b"\x89PNG\r\n\x1a\n"
-    assert struct.unpack(">IIBB", png[16:26]) == (2, 2, 8, 2)  # width, height, bits, RGB
-    length = struct.unpack(">I", png[33:37])[0]
-    assert zlib.decompress(png[41 : 41 + length]) == b"\0\1\2\3\4\5\6" + b"\0" * 7
+def test_an_earlier_worker_is_named_if_pillow_cannot_help() -> None:
+    with pytest.raises(TypeError, match="upgrade the command hone"):
+        contents("image.png", RGB.astype("uint16"))
 
 
 def test_a_generator_may_use_one_array_for_all_pictures() -> None:
-    pixels = Array([bytes(6)], channels=3)
-    black = contents("image.png", pixels)
+    pixels = RGB.copy()
     write = writer("image.png", pixels)
-    pixels.rows[0] = b"\xff" * 6
-    assert write() == black != contents("image.png", pixels)
+    pixels[:] = 255
+    assert bytes(write().data) == RGB.tobytes()
 
 
 def test_a_picture_saves_itself() -> None:
@@ -77,15 +60,15 @@ def test_a_picture_saves_itself() -> None:
 
 
 def test_arrays_in_json() -> None:
-    assert contents("boxes.json", {"boxes": Array([b"\1\2"])}) == b'{"boxes":[[1,2]]}'
+    assert contents("boxes.json", {"boxes": np.array([[1, 2]])}) == b'{"boxes":[[1,2]]}'
 
 
 @pytest.mark.parametrize(
     ("name", "value", "want"),
     [
         ("image.png", "picture.png", "content as bytes"),
-        ("image.png", Array([b"\1\2"] * 5, channels=2), "height x width"),
-        ("pose.csv", Array([b"\1"]), "content as a string"),
+        ("image.png", np.zeros((5, 5, 2), "uint8"), "height x width"),
+        ("pose.csv", np.ones((1, 1)), "content as a string"),
         ("points.json", [float("nan")], "write None"),
         ("depth.npy", {1}, "content as bytes"),
     ],
@@ -96,7 +79,6 @@ def test_what_is_no_file(name: str, value: object, want: str) -> None:
 
 
 def test_numpy_itself() -> None:
-    np = pytest.importorskip("numpy")
     tensor_like = np.zeros((3, 4, 5), np.float32)
     assert struct.unpack(">II", contents("image.png", tensor_like)[16:24]) == (5, 4)
     assert np.load(io.BytesIO(contents("depth.npy", tensor_like))).shape == (3, 4, 5)

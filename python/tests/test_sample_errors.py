@@ -29,12 +29,12 @@ LOOPS = set()
 """
 
 
-def run(tmp_path: Path, make: str, batch: int, bad: Any) -> tuple[list[dict[str, Any]], int]:
-    """The answers to a unit of 20 samples, and how often one was tried."""
+def run(tmp_path: Path, make: str, batch: int, bad: Any, count: int = 20) -> tuple[list[dict[str, Any]], int]:
+    """The answers to a unit, and how often one was tried."""
     script = tmp_path / "program.py"
     serve = f"hone.serve(hone.generator(version='1', outputs=['a.json'], batch={batch})(make))"
     script.write_text(f"{ONE}\nBAD = {bad!r}\n{textwrap.dedent(make)}\n{serve}")
-    unit = {"type": "unit", "dir": str(tmp_path), "samples": [{"index": i, "seed": "1"} for i in range(20)]}
+    unit = {"type": "unit", "dir": str(tmp_path), "samples": [{"index": i, "seed": "1"} for i in range(count)]}
     environment = {**os.environ, "PYTHONPATH": str(Path(hone.__file__).parents[1])}
     done = subprocess.run(
         [sys.executable, script],
@@ -94,7 +94,7 @@ def test_the_samples_of_a_batch_are_awaited_together(tmp_path: Path) -> None:
         ("make = one", 0, range(20), 8),  # nothing works
         ("def make(ds): return [one(d) for d in ds]", 16, range(20), 1 + 8),
         ("def make(ds): return [one(ds[0])]", 8, [], 1),  # no sample's fault
-        ("def make(ds): raise RuntimeError('CUDA out of memory')", 4, [], 0),
+        ("def make(ds): one(ds[0]); raise RuntimeError('CUDA out of memory')", 4, [], 2 * 7),
     ],
 )
 def test_the_unit_fails(tmp_path: Path, make: str, batch: int, bad: Any, calls: int) -> None:
@@ -103,7 +103,7 @@ def test_the_unit_fails(tmp_path: Path, make: str, batch: int, bad: Any, calls: 
     assert any("error" in answer for answer in answers) == (calls >= 8)
 
 
-def test_a_batch_that_does_not_fit_is_halved_for_good(tmp_path: Path) -> None:
+def test_a_batch_that_does_not_fit_is_halved(tmp_path: Path) -> None:
     make = """
         import weakref
         class Tensor: pass
@@ -119,3 +119,24 @@ def test_a_batch_that_does_not_fit_is_halved_for_good(tmp_path: Path) -> None:
     assert answers.pop()["type"] == "done"
     assert [answer["index"] for answer in answers if "files" in answer] == list(range(20))
     assert calls == 2 + 7  # the sizes 12 and 6, and then batches of 3
+
+
+SIZES = """
+    def make(ds):
+        print("called")
+        if {is_too_large}: raise RuntimeError("CUDA out of memory")
+        return [{{"a.json": len(ds)}} for d in ds]
+"""
+
+
+def test_a_sample_that_does_not_fit_fails_alone_and_the_batch_size_recovers(tmp_path: Path) -> None:
+    answers, _ = run(tmp_path, SIZES.format(is_too_large="any(d.index == 2 for d in ds)"), 4, [])
+    assert answers.pop()["type"] == "done"
+    assert [answer["index"] for answer in answers if "error" in answer] == [2]
+    assert {member(answer, "a.json") for answer in answers[4:]} == {b"4"}
+
+
+def test_a_batch_grows_again_when_there_is_memory(tmp_path: Path) -> None:
+    answers, _ = run(tmp_path, SIZES.format(is_too_large="len(ds) > 2 and ds[0].index == 0"), 4, [], count=60)
+    sizes = [member(answer, "a.json") for answer in answers[:-1]]
+    assert (sizes[:30], sizes[-20:]) == ([b"2"] * 30, [b"4"] * 20)

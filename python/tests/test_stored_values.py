@@ -36,18 +36,20 @@ def tiff(pixels: Any, order: str = "<", *, is_deflated: bool = False, has_planes
     return head + data + struct.pack(order + "H", len(tags)) + entries + bytes(4)
 
 
-def grey_and_alpha_png(pixels: Any) -> bytes:
-    """Four bytes of RGBA have the layout of two values of 16 bits, so only the header changes."""
-    file = contents("a.png", pixels.astype(">u2").view("uint8"))
-    header = file[12:24] + bytes([16, 4]) + file[26:29]
-    return file[:12] + header + struct.pack(">I", zlib.crc32(header)) + file[33:]
+def deep_png(pixels: Any) -> bytes:
+    """A PNG of 16 bits, which Pillow writes only in grey."""
+    height, width, channels = pixels.shape
+    header = struct.pack(">IIBBxxx", width, height, 16, {1: 0, 2: 4, 3: 2, 4: 6}[channels])
+    rows = b"".join(b"\0" + row.tobytes() for row in pixels.astype(">u2"))
+    chunks = [b"IHDR" + header, b"IDAT" + zlib.compress(rows), b"IEND"]
+    framed = (struct.pack(">I", len(chunk) - 4) + chunk + struct.pack(">I", zlib.crc32(chunk)) for chunk in chunks)
+    return b"\x89PNG\r\n\x1a\n" + b"".join(framed)
 
 
 @pytest.mark.parametrize(
     ("name", "pixels", "encode"),
     [
-        *(("a.png", DEEP[..., :channels], lambda p: contents("a.png", p)) for channels in (1, 3, 4)),
-        ("a.png", DEEP[..., :2].copy(), grey_and_alpha_png),
+        *(("a.png", DEEP[..., :channels], deep_png) for channels in (1, 2, 3, 4)),
         ("a.tiff", DEEP[..., :3], tiff),
         ("a.tiff", DEEP[..., :3], lambda p: tiff(p, ">")),
         ("a.tiff", DEEP[..., :3], lambda p: tiff(p, ">", is_deflated=True)),

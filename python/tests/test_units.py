@@ -1,10 +1,12 @@
 """Units are made in batches, and asked for before the last one ends."""
 
 from pathlib import Path
-from threading import Event
+from threading import Event, Timer
 from typing import Any
 
-from hone._programs.pipeline import Units, write
+from hone._data.serialize import RawImage
+from hone._programs.pipeline import Units
+from hone._programs.sample_files import SampleFiles
 from hone.program import Draft
 
 
@@ -93,6 +95,21 @@ def test_a_unit_reports_its_duration(tmp_path: Path) -> None:
 
 def test_small_members_are_sent_inline(tmp_path: Path) -> None:
     members = {"a.txt": lambda: b"hi", "b.bin": lambda: bytes(5000)}
-    response = write(print, tmp_path, 7, members)
+    response = SampleFiles(print).write(str(tmp_path), 7, members)
     assert response["files"] == {"a.txt": "data:;base64,aGk=", "b.bin": "7.b.bin"}
     assert [file.name for file in tmp_path.iterdir()] == ["7.b.bin"]
+
+
+def test_a_generator_waits_until_the_worker_has_read_earlier_pixels(tmp_path: Path, monkeypatch: Any) -> None:
+    monkeypatch.setenv("HONE_EXTENSIONS", "inline,pixels")
+    monkeypatch.setattr("hone._programs.sample_files.MAX_UNENCODED", 8000)
+    monkeypatch.setattr("hone._programs.sample_files.MAX_ENCODING_WAIT", 60)
+    files = SampleFiles(print)
+    layout = {"width": 100, "height": 50, "channels": 1, "bits": 8}
+    for index in range(2):
+        response = files.write(str(tmp_path), index, {"a.png": lambda: RawImage(bytes(5000), layout)})
+    assert (response["files"], response["pixels"]) == ({"a.png": "1.a.png"}, {"a.png": layout})
+
+    Timer(0.05, (tmp_path / "0.a.png").unlink).start()
+    files.await_encoding()
+    assert [file.name for file in tmp_path.iterdir()] == ["1.a.png"]

@@ -17,10 +17,11 @@ from ._programs.asset import Asset, assets_of
 from ._programs.concurrency import Request
 from ._programs.normalize import checked, each
 from ._programs.notices import Send
-from ._programs.pipeline import Units, members_of, write
+from ._programs.pipeline import Units
 from ._programs.protocol import Program, parse_request, serve_standard_streams
 from ._programs.ratelimit import Backoff, requested_delay
 from ._programs.requests import Questions
+from ._programs.sample_files import SampleFiles, members_of
 from ._programs.writes import record_writes
 from ._utils.keys import Known
 from .blame import Blamed, Misshapen, blaming, explained
@@ -176,6 +177,7 @@ class Generator(Program):
         super().__init__(fn, description, concurrency)
         self._batch = batch
         self._memory = memory
+        self._files = SampleFiles(fn)
 
         # A setting is a list of choices that begins with the default, or only a default.
         settings = settings or {}
@@ -220,11 +222,12 @@ class Generator(Program):
         return [_draft(sample, unit, settings) for sample in unit["samples"]]
 
     def _concurrent_request(self, request: dict[str, Any]) -> Request:
-        directory = Path(request["dir"])
+        directory = request["dir"]
 
         def respond(draft: Draft, result: Any) -> dict[str, Any]:
             members = members_of(self._fn, draft.index, self._result_or_error(draft, result))
-            return write(self._fn, directory, draft.index, members)
+            self._files.await_encoding()
+            return self._files.write(directory, draft.index, members)
 
         return Request(request["id"], self._drafts(request), respond, timed=True)
 
@@ -438,6 +441,7 @@ def generator(
     memory: int = 0,
     settings: Mapping[str, str | Sequence[str]] | None = None,
     concurrency: int = 0,
+    restart_after: int = 0,
 ) -> Callable[[Callable[[Any], Any]], Generator]:
     """Turns a function of one :class:`Draft` into a generator, to be run by :func:`serve`.
 
@@ -448,8 +452,8 @@ def generator(
 
     ``version`` identifies the code and everything it loads: change it when the same seed would give different bytes.
     ``outputs`` are the names of the files that every sample has. ``deterministic`` promises that equal seeds give equal
-    bytes on any machine. ``memory`` is the GPU memory that the program needs, in MiB. Tests can still call the function
-    directly.
+    bytes on any machine. ``memory`` is the GPU memory that the program needs, in MiB. With ``restart_after``, no
+    process makes more than that many samples, which contains a leak. Tests can still call the function directly.
 
     >>> @hone.generator(version="1", outputs=["image.pgm", "label.json"], deterministic=True)
     ... def make(draft):
@@ -489,6 +493,8 @@ def generator(
         raise ValueError(f"batch={batch}: expected the number of drafts per call")
     if not isinstance(memory, int) or memory < 0:
         raise ValueError(f"memory={memory!r}: expected a whole number of MiB, as in memory=12000")
+    if not isinstance(restart_after, int) or restart_after < 0:
+        raise ValueError(f"restart_after={restart_after!r}: expected a number of samples, as in restart_after=500")
 
     _check_concurrency(concurrency, batch)
     _check_version(version)
@@ -503,6 +509,8 @@ def generator(
     description: dict[str, Any] = {"version": version, "outputs": outputs}
     if deterministic:
         description["deterministic"] = True
+    if restart_after:
+        description["restart_after"] = restart_after
 
     for name, values in (settings or {}).items():
         is_text = isinstance(values, (str, list, tuple)) and all(isinstance(value, str) for value in values)

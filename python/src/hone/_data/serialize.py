@@ -7,14 +7,14 @@ from __future__ import annotations
 
 import functools
 import importlib
+import importlib.util
 import io
 import json
 import math
 import re
-import struct
 import sys
-import zlib
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from ..errors import log
@@ -38,15 +38,47 @@ MASK = "mask.png"
 """The file whose pixels are object numbers, not intensities."""
 TOLERANCE = 0.0019
 """How far a float pixel may lie outside 0 to 1, as from rounding: less than half an 8-bit step."""
+RAW_MODES = {"L": (1, 8), "LA": (2, 8), "RGB": (3, 8), "RGBA": (4, 8), "I;16": (1, 16)}
+"""The channels and bits of the PIL modes that can be sent as raw pixels."""
+
+
+@dataclass(frozen=True)
+class RawImage:
+    """The pixels of a PNG file, which the worker encodes. ``layout`` is their entry in the protocol's ``pixels``."""
+
+    data: bytes | memoryview
+    layout: dict[str, int]
+
+
+Writer = Callable[[], bytes | RawImage]
+"""Produces the content of a file."""
 
 
 def contents(name: str, value: object) -> bytes:
-    """The bytes of the file of that name.
+    """The bytes of the file of that name, without a worker's help.
 
     >>> contents("label.json", {"light": "low"}), contents("note.txt", "a")
     (b'{"light":"low"}', b'a')
     """
-    return writer(name, value)()
+    return as_file(name, writer(name, value)())
+
+
+def as_file(name: str, content: bytes | RawImage) -> bytes:
+    """Encodes raw pixels with Pillow, for a worker that lacks the protocol extension ``pixels``."""
+    if isinstance(content, bytes):
+        return content
+
+    layout = content.layout
+    form = (layout["channels"], layout["bits"])
+    mode = next((mode for mode, mode_form in RAW_MODES.items() if mode_form == form), None)
+    if mode is None or importlib.util.find_spec("PIL") is None:
+        raise TypeError(f"this worker cannot encode the pixels of {name}: upgrade the command hone")
+
+    data = bytes(content.data)
+    if layout["planar"]:
+        data = _numpy().frombuffer(data, "uint8").reshape(layout["channels"], -1).T.tobytes()
+    image = importlib.import_module("PIL.Image").frombytes(mode, (layout["width"], layout["height"]), data)
+    return _encode_image(name, image)
 
 
 class Pixels:
@@ -60,14 +92,15 @@ class Pixels:
         self.planes_first = planes_first
 
 
-def writer(name: str, value: object) -> Callable[[], bytes]:
-    """Returns a function that produces the file's bytes, and may be called later from any thread.
+def writer(name: str, value: object) -> Writer:
+    """Returns a function that produces the file's content, and may be called later from any thread.
 
     The value may change meanwhile, since a generator may reuse one array for all its images. It is therefore copied
     here, and the slow encoding is left to the returned function. The first row that matches applies:
 
         value                    extension         content
         bytes, BytesIO           any               as given
+        array, tensor, PIL image png               raw pixels, unless a PIL image has more than pixels
         array, tensor            an image's, npy   encoded pixels, or the array
         PIL image                an image's        encoded in that format
         array, tensor, mapping   npz               an archive
@@ -91,10 +124,7 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
             return functools.partial(_encode_pixels, name, extension, pixels)
 
     if extension in IMAGE_FORMATS and hasattr(value, "save"):
-        # A PIL image. Its modes I and F have more than 8 bits.
-        _check_depth(name, str(getattr(value, "mode", "")).startswith(("I", "F")))
-        image = value.copy() if hasattr(value, "copy") else value
-        return functools.partial(_encode_image, name, image)
+        return _image_writer(name, value)
 
     array = _to_array(value)
     if extension == "npz" and (array is not None or isinstance(value, Mapping)):
@@ -116,8 +146,16 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
     return _ready(text.encode())
 
 
-def _ready(content: bytes) -> Callable[[], bytes]:
-    """A writer of content that is encoded already."""
+def _image_writer(name: str, image: Any) -> Writer:
+    """The writer of a PIL image."""
+    if name.endswith(".png") and (raw := _raw_of_image(image)):
+        return _ready(raw)
+    _check_depth(name, str(getattr(image, "mode", "")).startswith(("I", "F")))  # modes with more than 8 bits
+    return functools.partial(_encode_image, name, image.copy() if hasattr(image, "copy") else image)
+
+
+def _ready(content: bytes | RawImage) -> Writer:
+    """A writer of content that needs no more work."""
     return lambda: content
 
 
@@ -225,10 +263,10 @@ def _encode_npz(value: object, array: Any) -> bytes:
     return file.getvalue()
 
 
-def _encode_pixels(name: str, extension: str, pixels: Pixels) -> bytes:
+def _encode_pixels(name: str, extension: str, pixels: Pixels) -> bytes | RawImage:
     array = _normalise_pixels(name, pixels.array, planes_first=pixels.planes_first)
     if extension == "png":
-        return _encode_png(array)
+        return _raw_of_array(array)
 
     _check_depth(name, array.dtype.itemsize > 1)
     try:
@@ -336,16 +374,23 @@ def _check_float_range(name: str, low: float, high: float) -> None:
         )
 
 
-def _encode_png(array: Any) -> bytes:
-    """Encodes normalised pixels as a PNG, without PIL. Equal pixels give equal bytes with the same zlib."""
+def _raw_of_array(array: Any) -> RawImage:
+    """The raw form of normalised pixels. It shares their memory if that is contiguous, with channels first or last."""
     height, width = array.shape[:2]
-    # PNG's colour types: 0 is grey, 2 RGB and 6 RGBA. Each row starts with its filter type, 0 for none.
-    colour = 0 if array.ndim == 2 else {3: 2, 4: 6}[array.shape[2]]
-    rows = array.astype(array.dtype.newbyteorder(">")) if array.dtype.itemsize > 1 else array
-    raw = b"".join(b"\0" + row.tobytes() for row in rows)
+    channels = array.shape[2] if array.ndim == 3 else 1
+    is_planar = channels > 1 and array.transpose(2, 0, 1).flags.c_contiguous
+    if is_planar:
+        array = array.transpose(2, 0, 1)
 
-    def chunk(label: bytes, body: bytes) -> bytes:
-        return struct.pack(">I", len(body)) + label + body + struct.pack(">I", zlib.crc32(label + body))
+    array = array.astype(array.dtype.newbyteorder("<"), order="C", copy=False)
+    layout = {"width": width, "height": height, "channels": channels, "bits": 8 * array.itemsize, "planar": is_planar}
+    return RawImage(array.data.cast("B"), layout)
 
-    header = struct.pack(">IIBBBBB", width, height, 8 * array.dtype.itemsize, colour, 0, 0, 0)
-    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", header) + chunk(b"IDAT", zlib.compress(raw)) + chunk(b"IEND", b"")
+
+def _raw_of_image(image: Any) -> RawImage | None:
+    """The raw form of a PIL image. It is None if the file needs a palette, a colour profile or a transparent colour."""
+    if getattr(image, "mode", None) not in RAW_MODES or image.info.keys() & {"icc_profile", "transparency"}:
+        return None
+    channels, bits = RAW_MODES[image.mode]
+    layout = {"width": image.width, "height": image.height, "channels": channels, "bits": bits, "planar": False}
+    return RawImage(image.tobytes(), layout) if image.width and image.height else None

@@ -13,21 +13,20 @@ import os
 import re
 import sys
 import time
-from base64 import b64encode
+import traceback
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from itertools import groupby
-from pathlib import Path
 from queue import SimpleQueue
 from threading import Condition, Thread
 from typing import Any
 
-from .._data.serialize import writer
-from ..blame import Blamed, Misshapen, blaming, explained, explained_sample, is_declined
+from ..blame import Misshapen, explained, is_declined
 from .notices import Send
 from .ratelimit import StillLimited
+from .sample_files import Members, SampleFiles, members_of
 
 WRITERS = min(8, os.cpu_count() or 1)
 """How many threads write a generator's files."""
@@ -39,13 +38,14 @@ SWITCH_INTERVAL = 0.0005
 """The GIL switch interval in seconds: how long a writer thread may block the function while the GPU idles. Python's
 default is ten times as long.
 """
-MAX_INLINE = 4096
-"""A member of up to this many bytes is sent in the response, without a file. 64 of them fit a line of 1 MiB."""
+TASK_SECONDS = 0.002
+"""The least time that a writer's task should take. Handing it to a thread costs more than writing a small file."""
+FIRST_REGROWTH = 16
+"""After this many batches that fit, a reduced batch size is doubled. The number doubles with each reduction."""
 MAX_INITIAL_FAILURES = 8
 """The rest of a unit is skipped after this many failed samples without a success."""
 OUT_OF_MEMORY = re.compile("out ?of ?memory|MemoryError", re.IGNORECASE)
 
-Members = Mapping[str, Callable[[], bytes]]
 SampleResults = list[tuple[int, Members | Exception]]
 """For each sample, its index and either the writers of its files or its error."""
 
@@ -59,7 +59,7 @@ class Unit:
     responding thread sets; a failed write can set it while drafts remain, and those are then dropped.
     """
 
-    directory: Path
+    directory: str
     samples: int
     drafts: deque[Any]
     """The samples not yet started."""
@@ -87,12 +87,12 @@ class Unit:
 class _Response:
     """A queued response for a unit.
 
-    ``answer`` is the unit's final response, or its error, or the responses of a batch of its samples. In the last case,
-    the outer future is done when the writes are submitted, and each inner one when its sample is written.
+    ``answer`` is the unit's final response, or its error, or the future responses of ``samples`` samples.
     """
 
     unit: Unit
-    answer: Future[list[Future[dict[str, Any]]]] | dict[str, Any] | BaseException
+    answer: Future[list[dict[str, Any]]] | dict[str, Any] | BaseException
+    samples: int = 0
 
 
 def is_out_of_memory(error: Exception) -> bool:
@@ -100,40 +100,12 @@ def is_out_of_memory(error: Exception) -> bool:
     return OUT_OF_MEMORY.search(str(error)) is not None
 
 
-def members_of(fn: Callable[[Any], Any], index: int, sample: Mapping[str, Any] | Exception) -> Members | Exception:
-    """The writers of a sample's files, or its error."""
-    if isinstance(sample, Exception):
-        return sample
-    try:
-        with blaming(f"sample {index}", fn):
-            return {name: writer(name, value) for name, value in sample.items()}
-    except Blamed as error:
-        return error
-
-
-def write(fn: Callable[[Any], Any], directory: Path, index: int, members: Members | Exception) -> dict[str, Any]:
-    """Writes a sample's files, and returns the response with their names.
-
-    A failed sample gives an error response. ``fn`` is the user's function, and serves only to locate an error in the
-    user's source.
-    """
-    try:
-        if isinstance(members, Exception):
-            raise members
-        with blaming(f"sample {index}", fn):
-            contents = {name: content() for name, content in members.items()}
-    except Exception as error:
-        return explained_sample(index, error)
-
-    files = {name: f"{index}.{name}" for name in contents}
-    with blaming(f"sample {index}", fn):  # a full disk is not the sample's fault: it fails the unit
-        for name, content in contents.items():
-            if len(content) <= MAX_INLINE:
-                files[name] = "data:;base64," + b64encode(content).decode()
-            else:
-                (directory / files[name]).write_bytes(content)
-
-    return {"type": "sample", "index": index, "files": files}
+def _without_tensors(error: Exception) -> Exception:
+    """Releases the local variables of the failed call, which would otherwise hold memory during the next one."""
+    for cause in (error, error.__cause__):
+        if cause:
+            traceback.clear_frames(cause.__traceback__)
+    return error
 
 
 class Units:
@@ -148,12 +120,16 @@ class Units:
     def __init__(self, fn: Callable[[Any], Any], make: Callable[[list[Any]], list[Any]], batch: int, say: Send) -> None:
         self._fn = fn
         self._make = make
-        self._batch = max(1, batch)
+        self._files = SampleFiles(fn)
+        self._batch = self._declared_batch = max(1, batch)
+        self._regrowth = FIRST_REGROWTH // 2  # the first reduction doubles it
+        self._batches_that_fit = 0  # since the batch size has changed
         self._has_reported_memory = False
         self._send = say
         self._units = deque[Unit]()
         self._requested = 0  # samples requested but not yet received
         self._latency = 0.0  # seconds per sample, measured on the last batch
+        self._write_time = TASK_SECONDS  # CPU seconds per sample, measured on a writer's last task
         self._pipe_closed = False  # the response pipe has no reader
 
         self._writers = ThreadPoolExecutor(WRITERS)
@@ -180,12 +156,12 @@ class Units:
     def add(self, directory: str, drafts: list[Any]) -> None:
         """Queues a unit."""
         self._requested = max(0, self._requested - len(drafts))
-        self._units.append(Unit(Path(directory), samples=len(drafts), drafts=deque(drafts), unfinished=len(drafts)))
+        self._units.append(Unit(directory, samples=len(drafts), drafts=deque(drafts), unfinished=len(drafts)))
         self._finish_units()
 
     def refuse(self, error: Exception) -> None:
         """Queues a failure response to an invalid request, keeping the response order."""
-        self._units.append(Unit(Path(), samples=0, drafts=deque(), unfinished=0, error=error))
+        self._units.append(Unit("", samples=0, drafts=deque(), unfinished=0, error=error))
         self._finish_units()
 
     def go_on(self) -> None:
@@ -198,22 +174,20 @@ class Units:
         self._request_more()
         with self._written:  # backpressure: write one batch while making the next; more would only use memory
             self._written.wait_for(lambda: self._unwritten <= self._batch + 2 * WRITERS)
+        self._files.await_encoding()
 
         started = time.monotonic()
         results: dict[Unit, SampleResults] = {}
         self._call(batch, results)
         self._latency = (time.monotonic() - started) / len(batch)
+        self._regrow_batch()
 
         # Charge each unit its share of the time, and hand its samples to the writer threads.
         for unit, entries in groupby(batch, lambda entry: entry[0]):
             count = len(list(entries))
             unit.worked += count * self._latency
             unit.unfinished = max(0, unit.unfinished - count)
-            samples = results.get(unit)
-            if samples:
-                with self._written:
-                    self._unwritten += len(samples)
-                self._responses.put(_Response(unit, self._writers.submit(self._submit_writes, unit, samples)))
+            self._submit_writes(unit, results.get(unit, []))
             self._finish_units()
 
     def _take_batch(self) -> list[tuple[Unit, Any]]:
@@ -238,17 +212,21 @@ class Units:
             self._requested += more
             self._send({"type": "more", "samples": more})
 
-    def _call(
-        self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults], *, is_half: bool = False
-    ) -> None:
+    def _regrow_batch(self) -> None:
+        """Tries a larger batch again from time to time, since memory may have been short only for a while."""
+        self._batches_that_fit += 1
+        if self._batch < self._declared_batch and self._batches_that_fit > self._regrowth:
+            self._batch = min(2 * self._batch, self._declared_batch)
+            self._batches_that_fit = 0
+
+    def _call(self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults]) -> None:
         """Makes a batch, and adds the results to ``results``. If the function raises:
 
         a lasting rate limit                              every unit of the batch fails
         out of memory in a batch                          it is retried in halves, and later batches are as small
-        out of memory for one sample of such a batch      its unit fails
         a misshapen result                                each unit is retried alone; a single one fails
         any other error in a batch                        each sample is retried alone
-        any other error for one sample                    it is that sample's result
+        any error for one sample                          it is that sample's result
         """
         try:
             samples = self._make([draft for _, draft in batch])
@@ -259,14 +237,11 @@ class Units:
         except Exception as error:
             if len(batch) > 1 and is_out_of_memory(error):
                 samples = []
-            elif is_half and is_out_of_memory(error):
-                batch[0][0].fail(error)
-                return
             elif len(batch) > 1 or isinstance(error, Misshapen):  # Misshapen: not one result for each draft
                 self._retry_in_parts(batch, results, error)
                 return
             else:
-                samples = [error]
+                samples = [_without_tensors(error)]
 
         # Only now has the exception released the failed call's tensors.
         if samples:
@@ -299,16 +274,26 @@ class Units:
     def _retry_in_halves(self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults]) -> None:
         """Makes a batch that has run out of memory in smaller ones, and keeps the size that works."""
         gc.collect()
-        too_large = self._batch
+        earlier_size = self._batch
         self._batch = (len(batch) + 1) // 2
         remaining = batch
         while remaining := [entry for entry in remaining if not entry[0].error]:
             part, remaining = remaining[: self._batch], remaining[self._batch :]
-            self._call(part, results, is_half=True)
+            self._call(part, results)
 
-        if any(unit.error for unit, _ in batch):  # the size was not the cause
-            self._batch = too_large
-        elif not self._has_reported_memory:
+        indices = {(unit, draft.index) for unit, draft in batch}
+        has_oversized_sample = any(
+            isinstance(result, Exception) and is_out_of_memory(result) and (unit, index) in indices
+            for unit, samples in results.items()
+            for index, result in samples
+        )
+        if has_oversized_sample or any(unit.error for unit, _ in batch):  # the size was not the cause
+            self._batch = earlier_size
+            return
+
+        self._regrowth *= 2
+        self._batches_that_fit = 0
+        if not self._has_reported_memory:
             self._has_reported_memory = True
             print(f"out of memory: this process now makes batches of {self._batch} samples", file=sys.stderr)
 
@@ -334,9 +319,20 @@ class Units:
             if not unit.error:
                 self._call(part, results)
 
-    def _submit_writes(self, unit: Unit, samples: SampleResults) -> list[Future[dict[str, Any]]]:
-        """Submits the samples to the writer pool. Runs in that pool, so that the function need not wait for it."""
-        return [self._writers.submit(write, self._fn, unit.directory, *sample) for sample in samples]
+    def _submit_writes(self, unit: Unit, samples: SampleResults) -> None:
+        """Hands samples to the writer threads, and queues their responses."""
+        with self._written:
+            self._unwritten += len(samples)
+        size = math.ceil(TASK_SECONDS / max(self._write_time, 1e-6))
+        for start in range(0, len(samples), size):
+            task = samples[start : start + size]
+            self._responses.put(_Response(unit, self._writers.submit(self._write, unit, task), len(task)))
+
+    def _write(self, unit: Unit, samples: SampleResults) -> list[dict[str, Any]]:
+        started = time.thread_time()
+        responses = [self._files.write(unit.directory, index, members) for index, members in samples]
+        self._write_time = (time.thread_time() - started) / len(samples)
+        return responses
 
     def _finish_units(self) -> None:
         """Queues the final response of each finished unit."""
@@ -351,11 +347,12 @@ class Units:
             if not isinstance(queued.answer, Future):
                 self._send_response(queued.unit, queued.answer)
                 continue
-            for written in queued.answer.result():
-                self._send_response(queued.unit, written.exception() or written.result())
-                with self._written:
-                    self._unwritten -= 1
-                    self._written.notify()
+            error = queued.answer.exception()
+            for response in [error] if error else queued.answer.result():
+                self._send_response(queued.unit, response)
+            with self._written:
+                self._unwritten -= queued.samples
+                self._written.notify()
 
     def _send_response(self, unit: Unit, response: dict[str, Any] | BaseException) -> None:
         """Sends a response, unless the unit has had its final one. Any response but a sample's is final."""
