@@ -40,13 +40,15 @@ type Worker struct {
 	// Rate is the worker's measured throughput.
 	Rate float64 `json:"samples_per_second,omitempty"`
 	// Standing is the worker's health status. It is empty for a healthy worker.
-	Standing string      `json:"standing,omitempty" enum:"doubted,held,on trial,draining" doc:"Omitted if healthy. doubted: suspect; it gets small units, and two at a time if its rejection rate is above that of other workers. held: cordoned; it gets no units, for a while or until a user releases it. on trial: on probation after being held; it gets one unit at a time. draining: it gets no units, and can be stopped once idle"`
-	Why      string      `json:"why,omitempty" doc:"The reason for the status, and the user who set it, if any"`
-	Since    string      `json:"since,omitempty" doc:"When the status last changed, in RFC 3339, UTC"`
-	Until    string      `json:"until,omitempty" doc:"When a worker that Hone cordoned automatically goes on probation"`
-	Idle     string      `json:"idle,omitempty" doc:"Why the worker is underutilised. Omitted if it is not"`
-	DiskFull bool        `json:"disk_full,omitempty" doc:"Whether it waits for room on its own disk or the server's, which idle then names"`
-	Cards    []loop.Card `json:"cards,omitempty" doc:"The worker's GPUs, as measured a few seconds ago"`
+	Standing string        `json:"standing,omitempty" enum:"doubted,held,on trial,draining" doc:"Omitted if healthy. doubted: suspect; it gets small units, and two at a time if its rejection rate is above that of other workers. held: cordoned; it gets no units, for a while or until a user releases it. on trial: on probation after being held; it gets one unit at a time. draining: it gets no units, and can be stopped once idle"`
+	Why      string        `json:"why,omitempty" doc:"The reason for the status, and the user who set it, if any"`
+	Since    string        `json:"since,omitempty" doc:"When the status last changed, in RFC 3339, UTC"`
+	Until    string        `json:"until,omitempty" doc:"When a worker that Hone cordoned automatically goes on probation"`
+	Idle     string        `json:"idle,omitempty" doc:"Why the worker is underutilised. Omitted if it is not"`
+	DiskFull bool          `json:"disk_full,omitempty" doc:"Whether it waits for room on its own disk or the server's, which idle then names"`
+	Cards    []loop.Card   `json:"cards,omitempty" doc:"The worker's GPUs, as measured a few seconds ago"`
+	Release  string        `json:"release,omitempty" doc:"Its release of Hone, such as 0.9"`
+	Time     loop.SlotTime `json:"slot_seconds,omitzero" doc:"Where the time of its slots has gone since it started, as of a few seconds ago"`
 	// Loading covers the worker's processes that have produced samples.
 	Loading float64 `json:"loading_seconds,omitempty" doc:"Time spent loading generators since the worker connected, summed over all processes. It is not charged to any sample"`
 }

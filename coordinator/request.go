@@ -73,6 +73,11 @@ func (c *Coordinator) Disk(session string, isFull bool, maxUnitBytes uint64) {
 	c.ifLeading(func(l *leader.Leader, _ *state.State, _ time.Time) { l.RecordDisk(session, isFull, maxUnitBytes) })
 }
 
+// SlotTime passes a worker's account of its time to the leader.
+func (c *Coordinator) SlotTime(session string, total loop.SlotTime) {
+	c.ifLeading(func(l *leader.Leader, _ *state.State, _ time.Time) { l.RecordSlotTime(session, total) })
+}
+
 // Brings tells the leader that a worker is uploading a unit, which may take long.
 func (c *Coordinator) Brings(worker string) {
 	c.ifLeading(func(l *leader.Leader, _ *state.State, now time.Time) { l.Uploading(worker, now) })

@@ -135,6 +135,7 @@ type Agent struct {
 	abandoned int
 	// meters holds the generator time and the usage that this process has spent on each campaign.
 	meters map[meterKey]meter
+	clock  slotClock
 	// gpus is the latest GPU telemetry.
 	gpus []loop.Card
 	// lastRateLimitReport is when the hub was last told that a generator is rate limited.
@@ -390,6 +391,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	a.wg.Go(a.stayConnected)
 	a.wg.Go(a.renewSlowLeases)
 	a.wg.Go(a.watchDisk)
+	a.wg.Go(a.reportTime)
 	if a.o.Cards != nil {
 		a.wg.Go(a.watchGPUs)
 	}
@@ -429,6 +431,7 @@ func (a *Agent) sendCredits() { a.sendCreditsWith((*socket).post) }
 
 // sendCreditsWith is like sendCredits, but queues the frame with post, which decides how soon it is written.
 func (a *Agent) sendCreditsWith(post func(*socket, wire.Frame)) {
+	a.accountTime() // whatever changes the capacity also changes what the slots do
 	l := a.link
 	if l == nil || !l.welcomed || a.draining {
 		return

@@ -52,6 +52,10 @@ type spooledUnit struct {
 	directSince time.Time
 	// mustUseLeader reports that the gates did not find the staged bundle, so it is not uploaded directly again.
 	mustUseLeader bool
+	// isPartial marks the finished samples of a failed unit. The hub has no lease with their unit's ID.
+	isPartial bool
+	// onStaged, if set, is called when the leader has queued the delivery.
+	onStaged func()
 }
 
 // isInLake reports whether the bundle was staged by a direct upload.
@@ -135,6 +139,7 @@ func (a *Agent) deliver(spooled *spooledUnit) {
 			if response.counts != nil && response.counts.Fresh > 0 {
 				a.breaker.reset(spooled.directSince)
 			}
+			a.passVerdicts(&spooled.delivery, response.counts)
 			a.finishDelivery(spooled, false /* reopened */)
 			return
 		case replyAgain:
@@ -213,6 +218,9 @@ func (a *Agent) awaitReply(l *link, spooled *spooledUnit) (r reply, ok bool) {
 			return reply{}, false
 		}
 
+		if r.kind == replyStaged && spooled.onStaged != nil {
+			spooled.onStaged()
+		}
 		// A "later" from an earlier link does not apply to this delivery; a verdict is valid from any link.
 		if r.kind == replyStaged || (r.kind == replyLater && r.link != l) {
 			continue
@@ -275,7 +283,7 @@ func (a *Agent) upload(l *link, spooled *spooledUnit) (bundle []byte, err error)
 	}
 	defer func() { <-a.uploads }()
 
-	if a.tryDirect(ctx, l, spooled, file) {
+	if !spooled.isPartial && a.tryDirect(ctx, l, spooled, file) {
 		return nil, nil
 	}
 	if err := a.o.Stage(ctx, spooled.delivery.Unit, file, spooled.size); err != nil {
@@ -338,6 +346,11 @@ func (a *Agent) unspool(spooled *spooledUnit) {
 
 // dropFailed removes a unit that cannot be delivered from the spool, and reports it as failed.
 func (a *Agent) dropFailed(spooled *spooledUnit, problem error) {
+	if spooled.isPartial {
+		a.o.Logger.Warn("the finished samples of a unit were dropped", "unit", spooled.delivery.Unit.ID(), "problem", problem)
+		a.finishDelivery(spooled, true /* reopened */)
+		return
+	}
 	a.unspool(spooled)
 	a.reportFailed(spooled.delivery.Unit, problem)
 }

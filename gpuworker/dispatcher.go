@@ -48,6 +48,12 @@ type DiskWatcher interface {
 	Disk(session string, isFull bool, maxUnitBytes uint64)
 }
 
+// TimeWatcher is a [Dispatcher] that follows where the time of workers goes.
+type TimeWatcher interface {
+	// SlotTime reports the totals of the session's worker. It does not block.
+	SlotTime(session string, total loop.SlotTime)
+}
+
 // UsageKeeper is a [Receiver] that follows generators' use of outside services. Its methods do not block.
 type UsageKeeper interface {
 	// Used reports the usage of a unit that will not be delivered. A call of Fail follows.

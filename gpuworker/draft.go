@@ -24,6 +24,8 @@ const maxReorderBytes = 32 << 20
 type draft struct {
 	unit loop.Unit
 	dir  string
+	// wasInterrupted means that Make has ended early, but has not doubted the samples that it had emitted.
+	wasInterrupted bool
 
 	mu              sync.Mutex
 	file            io.WriteCloser
@@ -40,6 +42,8 @@ type draft struct {
 	// err is the first error, and is final.
 	err    error
 	closed bool
+	// block is the size of the campaign's blocks.
+	block int
 }
 
 // pendingSample is an emitted sample that is not in the bundle yet.
@@ -56,12 +60,27 @@ func newDraft(u loop.Unit, dir string, file io.WriteCloser) *draft {
 	return &draft{unit: u, dir: dir, file: file, outOfOrder: make(map[uint64]pendingSample)}
 }
 
+func (d *draft) setBlock(size int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.block = size
+}
+
 // emit adds one sample.
 func (d *draft) emit(index uint64, members []loop.Member) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.err == nil {
-		d.err = d.add(index, members, "")
+	return d.record(index, members, "")
+}
+
+// record adds a sample unless the draft has ended, and returns the draft's error. The caller holds the lock.
+func (d *draft) record(index uint64, members []loop.Member, failure string) error {
+	switch {
+	case d.err != nil:
+	case d.closed:
+		return errors.New("emitted after Make had returned")
+	default:
+		d.err = d.add(index, members, failure)
 		d.lastEmit = time.Now()
 	}
 	return d.err
@@ -78,13 +97,12 @@ func (d *draft) fail(index uint64, cause error, generatorWorks bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	if d.err == nil {
-		d.err = d.add(index, nil, cmp.Or(failure, noReason))
-		d.lastEmit = time.Now()
+	if err := d.record(index, nil, cmp.Or(failure, noReason)); err != nil {
+		return err
 	}
 
 	d.failed++
-	if d.err == nil && d.failed == d.unit.Count && !generatorWorks {
+	if d.failed == d.unit.Count && !generatorWorks {
 		d.err = fmt.Errorf("sample %d: %w", index, cause)
 	}
 	return d.err
@@ -105,9 +123,6 @@ func (d *draft) abort(cause error) error {
 
 // add writes or buffers a sample: its members or, if it could not be made, the failure. The caller holds the lock.
 func (d *draft) add(index uint64, members []loop.Member, failure string) (err error) {
-	if d.closed {
-		return errors.New("emitted after Make had returned")
-	}
 	if index < d.unit.First || index >= d.unit.First+uint64(d.unit.Count) {
 		return fmt.Errorf("emitted index %d; the unit has %d to %d",
 			index, d.unit.First, d.unit.First+uint64(d.unit.Count)-1)

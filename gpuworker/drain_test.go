@@ -43,7 +43,7 @@ func (p paced) Make(ctx context.Context, w Work, emit func(uint64, []loop.Member
 
 // A stopping worker finishes what its grace has room for. The rest it gives back as soon as it
 // knows, by the samples that there are or by the unit before, so that others begin it at once;
-// where it knows nothing, while there is time left to say so.
+// where it knows nothing, while there is time left to say so. Their finished samples are delivered.
 func TestDrainGivesBackWhatWouldBeLate(t *testing.T) {
 	for name, c := range map[string]struct {
 		each     time.Duration
@@ -51,10 +51,11 @@ func TestDrainGivesBackWhatWouldBeLate(t *testing.T) {
 		before   time.Duration // what a sample of the unit before took, if there was one
 		stop     time.Duration // after the unit was begun
 		finishes bool
+		kept     int           // samples of the unit that does not finish
 		within   time.Duration // the worker is gone
 	}{
 		"in time":                  {each: 4 * time.Second, stop: 5 * time.Second, finishes: true, within: 16 * time.Second},
-		"late by its first sample": {each: 20 * time.Second, stop: 21 * time.Second, within: 2 * time.Second},
+		"late by its first sample": {each: 20 * time.Second, stop: 21 * time.Second, kept: 1, within: 2 * time.Second},
 		"late by the unit before":  {each: 20 * time.Second, before: 20 * time.Second, atOnce: true, stop: time.Second, within: 2 * time.Second},
 		"nothing is known":         {each: 20 * time.Second, atOnce: true, stop: time.Second, within: 26 * time.Second},
 		"slower than before":       {each: 20 * time.Second, before: time.Second, atOnce: true, stop: time.Second, within: 26 * time.Second},
@@ -93,7 +94,7 @@ func TestDrainGivesBackWhatWouldBeLate(t *testing.T) {
 
 				committed, back := 5*len(all), 0
 				if !c.finishes {
-					committed, back = committed-5, 1
+					committed, back = committed-5+c.kept, 1
 				}
 				if len(e.desk.committed) != committed || e.desk.unmade != back || len(e.desk.failed) > 0 {
 					t.Errorf("%d samples committed, want %d; %d units given back, want %d; failed: %v", len(e.desk.committed), committed, e.desk.unmade, back, e.desk.failed)

@@ -25,6 +25,7 @@ func everyFrame() []wire.Frame {
 		{Again: a("")}, {Refused: a("no")}, {Later: a("not now")}, {Failed: &a("out of memory")[0]},
 		{Upload: &wire.Upload{Unit: u.ID(), Size: 1 << 30}}, {Target: &wire.Target{Unit: u.ID(), Dir: "/lake", Draft: ".upload-a"}},
 		{Waiting: &a("HTTP 429")[0]}, {Meters: []loop.Meter{{Process: "p", Campaign: "c", Millis: 9, Loading: 2, Usage: loop.Usage{"tokens": 5}}}},
+		{Time: &loop.SlotTime{Generating: 90.5, Loading: 4, Work: 3, Encoding: 2, Uploads: 1}},
 		{Disk: &wire.Disk{Full: true, MaxUnitBytes: 1 << 20}},
 		{Drain: yes}, {GPUs: []loop.Card{{ID: "GPU-a", Busy: 97, Used: -1}}}, {Bye: yes}, {Error: &wire.Fault{Final: true, Field: "name", Problem: "no", Remedy: "another"}},
 	}

@@ -19,6 +19,7 @@ import (
 //   - DownUntil() [time.Time] reports, after a failure, until when the generator cannot begin a unit; the worker does
 //     not wait for it meanwhile.
 //   - Concurrency() int, if positive, says that an [Ahead] generator overlaps units, so the next is always prefetched.
+//   - Judged(unit string, rejected, rejectedAtEnd int) is told of the verdicts on each unit.
 type Generator interface {
 	// Describe names the generator and its version; it is constant.
 	Describe() loop.Generator
@@ -29,7 +30,8 @@ type Generator interface {
 	// An error from emit is final: the unit has failed, and Make should return.
 	// Make returns soon after ctx ends. A panic, an error, a sample too few, a
 	// wrong index or one sample too large fails the whole unit, which is then
-	// leased again; it never harms the worker.
+	// leased again; it never harms the worker. The finished samples are kept
+	// only after ctx's error, or one that has a method Interrupted().
 	Make(ctx context.Context, work Work, emit func(index uint64, members []loop.Member) error) error
 }
 

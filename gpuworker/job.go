@@ -106,7 +106,7 @@ func (a *Agent) prefetchCount() int {
 		if j.phase != making || j.draft == nil || a.isDown(j) {
 			continue
 		}
-		if g, ok := a.generators[j.generator].(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
+		if isConcurrent(a.generators[j.generator]) {
 			return 1 // a generator with its own concurrency can accept the next unit long before this one ends
 		}
 
@@ -148,14 +148,26 @@ func (a *Agent) freeCapacity() int {
 		}
 	}
 
-	tooManyUploads := count[spooling]+a.uploading >= maxUploads+a.o.Slots
-	spoolIsFull := count[spooling]+len(a.spooled) >= a.o.MaxHeld
-	if tooManyUploads || spoolIsFull {
-		return 0 // backpressure: the disk or the server is slower than the generators
+	if a.hasBackpressure(count[spooling]) {
+		return 0
 	}
 
 	// There is room for one unit per slot, plus the prefetch. Units that a program has pipelined beyond the slots do
 	// not use any. The capacity of tasks is the limit at which accept rejects a lease.
 	occupied := count[waiting] + min(count[making], a.o.Slots)
 	return min(a.o.Slots+a.prefetchCount()-occupied, cap(a.tasks)-len(a.busy), unitsThatFit)
+}
+
+// hasBackpressure reports whether the disk or the server is slower than the generators. beingSpooled is the number of
+// jobs in the phase spooling. The caller holds the lock.
+func (a *Agent) hasBackpressure(beingSpooled int) bool {
+	tooManyUploads := beingSpooled+a.uploading >= maxUploads+a.o.Slots
+	spoolIsFull := beingSpooled+len(a.spooled) >= a.o.MaxHeld
+	return tooManyUploads || spoolIsFull
+}
+
+// isConcurrent reports whether a generator overlaps its units.
+func isConcurrent(g Generator) bool {
+	declarer, ok := g.(interface{ Concurrency() int })
+	return ok && declarer.Concurrency() > 0
 }

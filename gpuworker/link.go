@@ -45,9 +45,9 @@ type link struct {
 	// each upload that waits for its target.
 	direct  bool
 	targets sync.Map
-	// takesDiskReports is set if the hub has asked for them, and reportedDisk is the latest. The agent's lock guards both.
-	takesDiskReports bool
-	reportedDisk     wire.Disk
+	// takesReports is set if the hub has asked for them, and reportedDisk is the latest. The agent's lock guards both.
+	takesReports bool
+	reportedDisk wire.Disk
 
 	// expanders holds the rounds whose definitions the hub has sent.
 	expanders   roundCache[*expander]
@@ -265,7 +265,7 @@ func (l *link) handleWelcome(greeting *wire.Greeting) {
 	l.maxInline = greeting.MaxInline
 	l.cluster = greeting.Cluster
 	l.direct = greeting.Direct && !a.customStage
-	l.takesDiskReports = greeting.Disk
+	l.takesReports = greeting.Reports
 	a.reportDisk()
 	a.sendMeters()
 	l.sendGPUs()

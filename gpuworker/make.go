@@ -60,6 +60,10 @@ func (a *Agent) serve(t task) {
 		a.sendMeters()
 		a.mu.Unlock()
 
+		if d != nil {
+			a.deliverFinished(t, d, timer)
+			d.discard()
+		}
 		if cause, ok := errors.AsType[invalidUnitsError](err); ok {
 			a.withdrawInvalid(t.unit, cause)
 			err = errUnitReturned
@@ -74,6 +78,10 @@ func (a *Agent) serve(t task) {
 	generator := t.generator.Describe()
 	a.mu.Lock()
 	a.busy[t.unit].phase = spooling
+	a.accountTime()
+	if !isConcurrent(t.generator) { // whose units overlap
+		a.clock.encoding += (time.Since(timer.startTime()) - elapsed).Seconds()
+	}
 	a.lastUnitTime = elapsed
 	a.paces.Add(generator.Name, t.expander.paceSettings(t.unit),
 		t.unit.Count, elapsed.Milliseconds(), loading.Milliseconds())
@@ -93,7 +101,7 @@ func (a *Agent) serve(t task) {
 	a.wg.Go(func() { a.spoolAndDeliver(t.generator, d, delivery) })
 }
 
-// makeUnit has the generator make a unit.
+// makeUnit has the generator make a unit. After an error, the draft has what was finished, or is nil.
 func (a *Agent) makeUnit(t task, timer *unitTimer) (*draft, error) {
 	if err := a.claimRoom(t.unit); err != nil {
 		return nil, err
@@ -105,11 +113,7 @@ func (a *Agent) makeUnit(t task, timer *unitTimer) (*draft, error) {
 	}
 	defer a.learnSize(d)
 
-	if err := a.generate(t, d, timer); err != nil {
-		d.discard()
-		return nil, err
-	}
-	return d, nil
+	return d, a.generate(t, d, timer)
 }
 
 // spoolAndDeliver writes a finished unit to the spool, and delivers it.
@@ -162,6 +166,7 @@ func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
 
 	select {
 	case err := <-done:
+		d.wasInterrupted = isInterruption(ctx, err)
 		switch {
 		case err == nil:
 			return d.complete()
@@ -174,7 +179,8 @@ func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
 
 	d.close(context.Cause(ctx)) // reject samples emitted from now on
 	select {
-	case <-done: //nolint:errcheck // the context's cause says why the call ended
+	case err := <-done: // the context's cause says why the call ended
+		d.wasInterrupted = isInterruption(ctx, err)
 	case <-time.After(hangTimeout):
 		a.abandon(done)
 	}
@@ -289,6 +295,9 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 	if err != nil {
 		return err
 	}
+
+	d.setBlock(work.Block)
+	a.awaitEarlierVerdict(ctx, t.unit)
 
 	work.onBegin = timer.begin
 	work.onWorkTime = timer.report

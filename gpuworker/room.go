@@ -139,7 +139,7 @@ const ampleUnitBytes = 1 << 30
 // reportDisk tells the hub of a change in the state of the disk. The caller holds the lock.
 func (a *Agent) reportDisk() {
 	l := a.link
-	if l == nil || !l.welcomed || !l.takesDiskReports {
+	if l == nil || !l.welcomed || !l.takesReports {
 		return
 	}
 

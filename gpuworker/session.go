@@ -156,7 +156,7 @@ func (s *session) handshake(request context.Context) error {
 		MaxInline: s.hub.o.Small,
 		Cluster:   s.hub.o.Cluster,
 		Direct:    s.hub.o.Uploads != nil,
-		Disk:      true,
+		Reports:   true,
 	}})
 	return nil
 }
@@ -223,6 +223,11 @@ func (s *session) handle(f *wire.Frame) error {
 	case f.Disk != nil:
 		if watcher, ok := s.hub.o.Dispatcher.(DiskWatcher); ok {
 			watcher.Disk(s.id, f.Disk.Full, f.Disk.MaxUnitBytes)
+		}
+		return nil
+	case f.Time != nil:
+		if watcher, ok := s.hub.o.Dispatcher.(TimeWatcher); ok && f.Time.IsValid() {
+			watcher.SlotTime(s.id, *f.Time)
 		}
 		return nil
 	case f.Drain != nil:
@@ -368,11 +373,12 @@ func (s *session) sendFinal(deliveries []loop.Delivery, answers []loop.Answer) {
 			again = append(again, status)
 		case result.Err == nil:
 			status.Counts = &wire.SampleCounts{
-				Fresh:     standing.Fresh,
-				Duplicate: standing.Duplicate,
-				Stale:     standing.Stale,
-				Closed:    standing.Closed,
-				Rejected:  standing.Rejected,
+				Fresh:         standing.Fresh,
+				Duplicate:     standing.Duplicate,
+				Stale:         standing.Stale,
+				Closed:        standing.Closed,
+				Rejected:      standing.Rejected,
+				RejectedAtEnd: standing.RejectedAtEnd,
 			}
 			committed = append(committed, status)
 		case isRefusal(result.Err):

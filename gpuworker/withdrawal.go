@@ -7,6 +7,7 @@ import (
 	"hone/api"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // invalidUnitsError is the error of a generator that has found that its earlier units may be wrong, and has removed
@@ -27,7 +28,12 @@ func (a *Agent) withdrawInvalid(own loop.Unit, cause invalidUnitsError) {
 	if len(units) == 0 {
 		return
 	}
-	a.awaitVerdicts(func(u loop.Unit) bool { return u != own && slices.Contains(units, u.ID()) })
+	a.awaitVerdicts(func(u loop.Unit) bool {
+		return u != own && slices.ContainsFunc(units, func(id string) bool {
+			invalid, err := sample.ParseUnit(id)
+			return err == nil && within(u, invalid) // a part of an interrupted unit may be delivered
+		})
+	})
 
 	samples := 0
 	for batch := range slices.Chunk(units, maxWithdrawnUnits) {

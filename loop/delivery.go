@@ -3,6 +3,7 @@ package loop
 import (
 	"hone/internal/invalid"
 	"hone/loop/sample"
+	"math"
 )
 
 // This file defines the messages between a worker and the leader, in the order of their use:
@@ -31,6 +32,8 @@ type Worker struct {
 	Name string `json:"name"`
 	// Process distinguishes successive processes with the same name. It also names their meters.
 	Process string `json:"process,omitempty"`
+	// Release is the worker's release of Hone: 9 is version 0.9.
+	Release int `json:"release,omitempty"`
 	// Slots is the number of units that the worker generates concurrently.
 	Slots int `json:"slots"`
 	// GPUsPerSlot is the number of GPUs that work on a unit; 0 stands for one or none.
@@ -54,6 +57,31 @@ type Worker struct {
 	// Holds lists the units that the worker is generating, or has finished without getting a final response. The
 	// worker announces them to every new leader (C9).
 	Holds []Unit `json:"holds,omitempty"`
+}
+
+// SlotTime says where the time of a worker's slots has gone since it started, in seconds summed over the slots.
+type SlotTime struct {
+	Generating float64 `json:"generating" cbor:"1,keyasint"`
+	Loading    float64 `json:"loading" cbor:"2,keyasint" doc:"A unit waited for a generator's process to start"`
+	Work       float64 `json:"waiting_for_work" cbor:"3,keyasint"`
+	Encoding   float64 `json:"waiting_for_encoding" cbor:"4,keyasint" doc:"A generator waited until its files were encoded and written"`
+	Uploads    float64 `json:"waiting_for_uploads" cbor:"5,keyasint" doc:"Too many finished units waited for their upload or their verdict"`
+}
+
+// All yields each time with its name in JSON.
+func (t *SlotTime) All(yield func(state string, seconds float64) bool) {
+	_ = yield("generating", t.Generating) && yield("loading", t.Loading) && yield("waiting_for_work", t.Work) &&
+		yield("waiting_for_encoding", t.Encoding) && yield("waiting_for_uploads", t.Uploads)
+}
+
+// IsValid reports whether all times are finite, and none is negative.
+func (t *SlotTime) IsValid() bool {
+	for _, seconds := range t.All {
+		if !(seconds >= 0 && seconds < math.MaxInt64) {
+			return false
+		}
+	}
+	return true
 }
 
 // Need is the resources that a generator declares it needs for full throughput. A zero field is undeclared.
@@ -246,8 +274,8 @@ type Standing struct {
 	//   - Stale: the index is at another attempt.
 	//   - Closed: the index does not exist, or was abandoned.
 	Fresh, Duplicate, Stale, Closed int
-	// Rejected counts the fresh samples that a gate rejected.
-	Rejected int
+	// Rejected counts the fresh samples that a gate rejected, and RejectedAtEnd those after the last accepted sample.
+	Rejected, RejectedAtEnd int
 	// Again is set if the staged bytes are missing. The worker restages the unit, or drops it so that its indices
 	// reopen (C9).
 	Again bool

@@ -52,8 +52,9 @@ type session struct {
 	judging    map[loop.Unit]bool
 	hasVerdict bool
 	// loading is how many milliseconds its generators have taken to load.
-	loading int64
-	disk    diskWait
+	loading  int64
+	disk     diskWait
+	slotTime loop.SlotTime
 }
 
 // absence is a disconnected worker and the time until which it keeps its leases.
@@ -265,6 +266,7 @@ type Worker struct {
 	// GPUs may be empty. LacksMemoryFor lists the generators for which it has too little memory.
 	GPUs           []loop.Card
 	LacksMemoryFor []string
+	SlotTime       loop.SlotTime
 	// FullDisk names the full disk for which it waits, if any.
 	FullDisk string
 	// Health is its worst status over all generators, empty if it is healthy, and HealthReason the evidence for it.
@@ -322,6 +324,7 @@ func (s *session) describe(w *Worker) {
 		Rejected:    s.rejected,
 		Loading:     s.loading,
 		GPUs:        s.gpus,
+		SlotTime:    s.slotTime,
 		FullDisk:    s.fullDisk(),
 		throughput:  s.throughput,
 	}
@@ -371,4 +374,11 @@ func (l *Leader) hasWorkerFor(generator string) bool {
 // hasGenerator reports whether a worker has any version of a generator.
 func hasGenerator(w *loop.Worker, name string) bool {
 	return slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return g.Name == name })
+}
+
+// RecordSlotTime records a worker's account of its time.
+func (l *Leader) RecordSlotTime(session string, total loop.SlotTime) {
+	if sess := l.sessions[session]; sess != nil {
+		sess.slotTime = total
+	}
 }

@@ -94,7 +94,9 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.St
 	}
 
 	row := d.FirstRow
+	lastAccepted := -1
 	for offset := range d.Accepted.All() {
+		lastAccepted = offset
 		judgement := judge(offset)
 		if judgement == JudgedFresh { // otherwise the row just becomes void
 			comp.commit(unit.First + uint64(offset))
@@ -109,6 +111,9 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.St
 		judgement := judge(int(rejected.Offset))
 		if judgement == JudgedFresh {
 			status.Rejected++
+			if int(rejected.Offset) > lastAccepted {
+				status.RejectedAtEnd++
+			}
 			s.reject(comp, d, rejected)
 		}
 		verdicts.record(row, judgement)

@@ -53,8 +53,9 @@ type Frame struct {
 	// Meters are readings that no delivery carries. A meter is the cumulative counter of what the worker's process has
 	// spent on a campaign.
 	Meters []loop.Meter `cbor:"19,keyasint,omitempty"`
-	// Disk is sent when it changes, and only if the hub's greeting asks for it.
-	Disk *Disk `cbor:"20,keyasint,omitempty"`
+	// Disk is sent when it changes, and Time every few seconds, but only if the hub's greeting asks for reports.
+	Disk *Disk          `cbor:"20,keyasint,omitempty"`
+	Time *loop.SlotTime `cbor:"21,keyasint,omitempty"`
 
 	// From the hub:
 	Welcome    *Greeting   `cbor:"2,keyasint,omitempty"`
@@ -138,8 +139,8 @@ type Greeting struct {
 	Cluster string `cbor:"2,keyasint,omitempty"`
 	// Direct offers uploads directly into the lake.
 	Direct bool `cbor:"5,keyasint,omitempty"`
-	// Disk asks for frames of that type, which a hub of the previous release would reject.
-	Disk bool `cbor:"7,keyasint,omitempty"`
+	// Reports asks for the frames Disk and Time, which a hub of the previous release would reject.
+	Reports bool `cbor:"7,keyasint,omitempty"`
 }
 
 // Disk is the state of the disk of a worker's spool. A connection begins with the zero value.
@@ -242,11 +243,12 @@ type UnitStatus struct {
 
 // SampleCounts counts a committed unit's samples by status; [loop.Standing] defines the statuses.
 type SampleCounts struct {
-	Fresh     int `cbor:"1,keyasint,omitempty"`
-	Duplicate int `cbor:"2,keyasint,omitempty"`
-	Stale     int `cbor:"3,keyasint,omitempty"`
-	Closed    int `cbor:"4,keyasint,omitempty"`
-	Rejected  int `cbor:"5,keyasint,omitempty"`
+	Fresh         int `cbor:"1,keyasint,omitempty"`
+	Duplicate     int `cbor:"2,keyasint,omitempty"`
+	Stale         int `cbor:"3,keyasint,omitempty"`
+	Closed        int `cbor:"4,keyasint,omitempty"`
+	Rejected      int `cbor:"5,keyasint,omitempty"`
+	RejectedAtEnd int `cbor:"6,keyasint,omitempty"`
 }
 
 // Fault is the reason why the hub closes a connection.
@@ -327,7 +329,7 @@ func Decode(b []byte) (Frame, error) {
 	present := []bool{
 		// From the worker:
 		f.Hello != nil, f.Credit != nil, f.Delivery != nil, f.Failed != nil, f.Drain != nil,
-		f.GPUs != nil, f.Upload != nil, f.Waiting != nil, f.Meters != nil, f.Disk != nil,
+		f.GPUs != nil, f.Upload != nil, f.Waiting != nil, f.Meters != nil, f.Disk != nil, f.Time != nil,
 		// From the hub:
 		f.Welcome != nil, f.Definition != nil, f.Lease != nil, f.Staged != nil, f.Committed != nil,
 		f.Again != nil, f.Refused != nil, f.Later != nil, f.Bye != nil, f.Target != nil, f.Error != nil,

@@ -34,6 +34,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 	w := loop.Worker{
 		Name:        h.Name,
 		Process:     h.Process,
+		Release:     h.Release,
 		Slots:       h.Slots,
 		GPUsPerSlot: h.GPUsPerSlot,
 		Type:        h.Type,

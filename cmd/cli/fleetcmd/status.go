@@ -15,6 +15,7 @@ import (
 	"hone/cmd/cli/campaigncmd"
 	"hone/cmd/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // StatusCommand returns `hone status`.
@@ -88,7 +89,25 @@ func writeStatus(w io.Writer, s *api.Status, writeCampaigns func()) {
 			fmt.Fprintf(w, "%s waits: %s\n", worker.Name, humanize.Printable(worker.Idle))
 		}
 	}
+	writeMixedReleases(w, s.Workers)
 	writeAbsentWorkers(w, s.Absent)
+}
+
+// writeMixedReleases says if the workers have different releases, whose encoders may differ (I4).
+func writeMixedReleases(w io.Writer, workers []api.Worker) {
+	counts := map[string]int{}
+	for i := range workers {
+		counts[workers[i].Release]++
+	}
+	if len(counts) < 2 {
+		return
+	}
+
+	groups := lists.Map(lists.SortedKeys(counts), func(release string) string {
+		return cmdutil.CountNoun(counts[release], "worker") + " of Hone " + release
+	})
+	fmt.Fprintf(w, "The fleet is mixed: %s. One seed gives the same pixels on all, but PNG files may differ in their bytes.\n",
+		humanize.List(groups))
 }
 
 // diskFields returns the labels and values of the lines about disk usage.

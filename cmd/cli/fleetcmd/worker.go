@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -75,6 +76,7 @@ func writeWorker(w io.Writer, shown *shownWorker) {
 			humanize.Optional(": it was lost at %s, while generating", humanize.UTC(shown.Lost)))
 	}
 
+	writeSlotTime(w, &shown.Time)
 	writePool(w, shown.Pool)
 	writeGPUs(w, shown.Cards)
 	writeHolds(w, *shown)
@@ -108,6 +110,23 @@ func poolName(pool *loop.Pool) string {
 		return ""
 	}
 	return pool.Name
+}
+
+// writeSlotTime prints the shares of a worker's time, if it has reported any.
+func writeSlotTime(w io.Writer, t *loop.SlotTime) {
+	var total float64
+	for _, seconds := range t.All {
+		total += seconds
+	}
+	if total == 0 {
+		return
+	}
+
+	var shares []string
+	for state, seconds := range t.All {
+		shares = append(shares, fmt.Sprintf("%.0f %% %s", 100*seconds/total, strings.ReplaceAll(state, "_", " ")))
+	}
+	fmt.Fprintf(w, "\nIts time since it started: %s.\n", strings.Join(shares, ", "))
 }
 
 // writePool prints a pool's hourly price and preemption rate. Preemptions is per machine hour, so its inverse is the

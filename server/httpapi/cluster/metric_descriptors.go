@@ -80,6 +80,9 @@ var (
 		"Number of units that the connected workers can run concurrently.")
 	slotsBusyMetric = leaderOnly.gauge("hone_slots_busy",
 		"Number of units that the connected workers are running.")
+	slotTimeMetric = leaderOnly.counter("hone_slot_seconds_total",
+		"Seconds of each connected worker's slots, by state: generating, loading, waiting_for_work, waiting_for_encoding or waiting_for_uploads.",
+		"worker", "state")
 	gateMachinesMetric = leaderOnly.gauge("hone_gate_machines",
 		"Number of connected gate machines, by status: sound (healthy), failing, held or draining.", "standing")
 	gateSlotsMetric = leaderOnly.gauge("hone_gate_slots",

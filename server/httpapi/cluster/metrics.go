@@ -171,6 +171,9 @@ func (c collector) collectWorkers(out chan<- prometheus.Metric) {
 		byStatus[cmp.Or(w.Standing, healthyLabel)]++
 		slots += float64(w.Slots)
 		busy += float64(w.Busy)
+		for activity, seconds := range w.Time.All {
+			slotTimeMetric.emit(out, seconds, w.Name, activity)
+		}
 	}
 	workersMetric.emitEach(out, byStatus)
 	slotsMetric.emit(out, slots)

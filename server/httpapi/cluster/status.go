@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -142,6 +143,8 @@ func describeWorker(worker *leader.Worker, reasons func() []idleReason) api.Work
 		Idle:      explainIdle(worker, reasons),
 		DiskFull:  worker.FullDisk != "",
 		Cards:     worker.GPUs,
+		Release:   fmt.Sprint("0.", worker.Release),
+		Time:      worker.SlotTime,
 		Since:     route.ToSecond(worker.HealthSince),
 		Until:     route.ToSecond(worker.Until),
 	}
