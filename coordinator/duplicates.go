@@ -20,12 +20,25 @@ import (
 // campaign's own goroutine and holds no lock, so it does not delay other campaigns.
 func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
 	began := time.Now()
-	deduplicator := leader.NewDeduplicator(pass, c.t.runIndex(ctx, c.name, &c.memoryRuns))
+	index := c.t.runIndex(ctx, c.name, &c.memoryRuns)
+	if pass.IsProbe {
+		index.Store = &leader.MemoryRuns{}
+	}
+
+	deduplicator := leader.NewDeduplicator(pass, index)
 	err := deduplicator.Check(func(q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error] {
 		return c.t.options.View.Fingerprints(ctx, q)
 	})
 	if err != nil {
 		return fmt.Errorf("check %s for duplicates: %w", c.name, err)
+	}
+
+	if pass.IsProbe {
+		if pause := deduplicator.Pause(); pause != nil {
+			c.t.log.Warn("pausing a campaign: most of its samples are copies", "campaign", c.name, "why", pause.Reason)
+			_, err = c.t.node.Propose(ctx, state.Command{SteerCampaign: pause})
+		}
+		return err
 	}
 
 	// Record the duplicates, in as many commands as they need.

@@ -32,6 +32,35 @@ const AlignmentGate = "alignment"
 // LikenessGate names the gate that holds real images for [Campaign.TiltBy].
 const LikenessGate = evidence.Likeness
 
+// MediaGate names the gate that every new campaign has. Its parameter MayRepeat allows identical samples.
+const (
+	MediaGate = "media"
+	MayRepeat = "may_repeat"
+)
+
+// MayRepeatRemedy names the line that allows identical samples. The state stores it as part of a reason (C25).
+const MayRepeatRemedy = "if repeats are valid, add {media: {may_repeat: true}} to the campaign's gates"
+
+// AllowsRepeats reports whether the campaign sets [MayRepeat]. The gate duplicates overrides that.
+func (c *Campaign) AllowsRepeats() bool {
+	return c.GateSetups.mediaParameters()[MayRepeat] == true && !slices.Contains(c.Gates, DuplicatesGate)
+}
+
+// MediaWithRepeats returns the parameters of the gate media, with [MayRepeat] set.
+func (s GateSetups) MediaWithRepeats() map[string]any {
+	parameters := s.mediaParameters()
+	parameters[MayRepeat] = true
+	return parameters
+}
+
+func (s GateSetups) mediaParameters() map[string]any {
+	var parameters map[string]any
+	if json.Unmarshal(s[MediaGate].Parameters, &parameters) != nil || parameters == nil {
+		return map[string]any{}
+	}
+	return parameters
+}
+
 // CanTilt reports whether gates include the one that the campaign's TiltBy needs, if it needs one. TiltBy is
 // GATE.SCORE, -GATE.SCORE or LikenessGate. It names the gate score by which later rounds are tilted: they draw more of
 // the levels whose samples scored high or, with the minus sign, low.
@@ -174,6 +203,9 @@ type Gating struct {
 	// FastFingerprints selects version 3 of the gate duplicates instead of version 2. The two give an image different
 	// fingerprints, so it must not change during a campaign (C28).
 	FastFingerprints bool `json:"fast_fingerprints,omitempty"`
+	// RejectsCopies gives each accepted sample a fingerprint that only identical samples share, although the campaign
+	// lacks the gate duplicates (C28).
+	RejectsCopies bool `json:"rejects_copies,omitempty"`
 }
 
 // Reviewed is a sample that a reviewer accepted as valid.

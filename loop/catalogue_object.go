@@ -46,7 +46,7 @@ type SampleRow struct {
 	// Millis is the generation time in milliseconds, and Scores are what the gates measured.
 	Millis float64
 	Scores []Score
-	// Fingerprint is what the gate [DuplicatesGate] computed; nil without that gate.
+	// Fingerprint is what the gate [DuplicatesGate] or [Gating.RejectsCopies] computed; nil without both.
 	Fingerprint []byte
 	// Judge is the gate machine that judged the sample; empty for the server.
 	Judge string

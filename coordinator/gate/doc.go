@@ -51,5 +51,6 @@
 // that were rehashed here. C17: packs are durable before a delivery is returned. C5 and C4: seed and scenario are
 // derived from the name, never taken from the worker. C27: gates of scope sample, in parallel. C31: nothing that is
 // stored describes a protected record; [Stage.NewAudit] returns aggregates only. C28: [Duplicates] stores a fingerprint
-// in the sample's row, in the version that the campaign keeps.
+// in the sample's row, in the version that the campaign keeps. Without that gate, the stage stores one that only identical
+// samples share, if the campaign rejects those.
 package gate

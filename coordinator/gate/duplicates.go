@@ -304,9 +304,9 @@ func isImage(m loop.Member) bool { return imagefile.HasExtension(m.Ext) }
 
 // verifyFingerprint checks the row of a sample that another process judged. Without a valid fingerprint the sample
 // would be published unchecked, or would make every one of the leader's checks for duplicates fail.
-func (s *Stage) verifyFingerprint(gates []string, row *loop.SampleRow) error {
+func (s *Stage) verifyFingerprint(definition *loop.Definition, gates []string, row *loop.SampleRow) error {
 	_, builtIn := s.gates[loop.DuplicatesGate].(Duplicates)
-	required := builtIn && slices.Contains(gates, loop.DuplicatesGate)
+	required := rejectsCopies(definition) || (builtIn && slices.Contains(gates, loop.DuplicatesGate))
 	if len(row.Fingerprint) == 0 && !required {
 		return nil
 	}

@@ -154,6 +154,10 @@ func (dj *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int,
 
 	r.row.Scores = r.verdict.Scores
 	r.row.Fingerprint = s.fingerprint
+	if rejectsCopies(dj.definition) {
+		r.row.Fingerprint = copyFingerprint(members)
+	}
+
 	label, _ := lists.First(members, func(m loop.Member) bool { return m.Ext == labelMember })
 	if isListable(label.Bytes) {
 		r.row.Label = string(label.Bytes)

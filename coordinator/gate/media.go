@@ -52,6 +52,10 @@ func (mediaGate) Parameters() []loop.GateParameter {
 		Type: loop.ParameterList,
 		Doc:  "The files or arrays that may have infinite values, such as a depth map with a sky",
 	}, {
+		Name: loop.MayRepeat, // the state applies it: see loop.Gating.RejectsCopies
+		Type: loop.ParameterBoolean,
+		Doc:  "Whether the campaign may have identical samples. Default: false",
+	}, {
 		Name: "ignore",
 		Type: loop.ParameterList,
 		Doc:  "The files that are not read",

@@ -134,7 +134,7 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 			err = judge.verifyRow(i, &accepted[0])
 			if err == nil {
 				err = errors.Join(verifyAddress(&accepted[0], staged, j.Packs),
-					s.verifyFingerprint(gates, &accepted[0]))
+					s.verifyFingerprint(definition, gates, &accepted[0]))
 			}
 			accepted = accepted[1:]
 		case len(v.Reason) > maxReason, rejected[0].Gate != v.Gate, mustNameGate && !slices.Contains(gates, v.Gate):

@@ -21,10 +21,13 @@ import (
 type DedupPass struct {
 	// Kept selects the samples that earlier passes kept, and Unchecked those that this pass checks.
 	Kept, Unchecked loop.FingerprintQuery
+	// IsProbe is set for a pass over an unfinished round. Which copy it keeps depends on timing, so it must record nothing
+	// but [Deduplicator.Pause].
+	IsProbe bool
 
-	// lastRevoke is the campaign's last withdrawal of samples when the pass began. A later one may have removed a kept
-	// sample, and so makes the pass's commands stale.
-	lastRevoke uint64
+	// campaign is as it was when the pass began. A withdrawal after its LastRevoke may have removed a kept sample, and so
+	// makes the pass's commands stale.
+	campaign *state.Campaign
 	// committed counts the committed samples of each split of each round.
 	committed map[split]uint64
 }
@@ -39,7 +42,7 @@ type split struct {
 func passOf(s *state.State, campaign *state.Campaign) *DedupPass {
 	name := campaign.Campaign.Name
 	dedup := s.Deduplication(name)
-	p := &DedupPass{lastRevoke: campaign.LastRevoke, committed: map[split]uint64{}}
+	p := &DedupPass{campaign: campaign, committed: map[split]uint64{}}
 	p.Kept = loop.FingerprintQuery{
 		Space:    campaign.Campaign.Space,
 		Campaign: name,
@@ -84,6 +87,8 @@ type Deduplicator struct {
 	// found lists the duplicates that are not yet recorded, and bySplit counts all duplicates of the pass.
 	found   []match
 	bySplit map[split]uint64
+	// replacements counts the checked samples of a later attempt, and repeatedReplacements the duplicates among them.
+	replacements, repeatedReplacements int
 	// inLastCommand is how many of found the last command took.
 	inLastCommand int
 }
@@ -95,7 +100,7 @@ func NewDeduplicator(pass *DedupPass, index *RunIndex) *Deduplicator {
 		index:      index,
 		BatchSize:  fingerprint.MaxRun,
 		positions:  map[loop.Name]uint64{},
-		lastRevoke: pass.lastRevoke,
+		lastRevoke: pass.campaign.LastRevoke,
 		bySplit:    map[split]uint64{},
 	}
 }
@@ -137,18 +142,21 @@ type Fingerprints func(loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, erro
 // Check finds the duplicates among the unchecked samples, and adds the others to the index. It first rebuilds the
 // index if that lacks kept samples.
 func (d *Deduplicator) Check(samples Fingerprints) error {
+	keepAll := func(_ *state.DuplicateIndex, batch []fingerprint.Entry) ([]fingerprint.Entry, error) {
+		return batch, nil
+	}
 	if index := d.index.Store.Index(); index.Through < d.pass.Kept.Through {
 		d.stats.Rebuilt = true
 		if err := d.index.discard(&index); err != nil {
 			return err
 		}
-
-		keepAll := func(_ *state.DuplicateIndex, batch []fingerprint.Entry) ([]fingerprint.Entry, error) {
-			return batch, nil
-		}
 		if err := d.addToIndex(samples, d.pass.Kept, keepAll); err != nil {
 			return err
 		}
+	}
+
+	if d.pass.campaign.Campaign.AllowsRepeats() { // the samples were committed before it did
+		return d.addToIndex(samples, d.pass.Unchecked, keepAll)
 	}
 	return d.addToIndex(samples, d.pass.Unchecked, d.checkBatch)
 }
@@ -212,6 +220,7 @@ var errIndexChanged = errors.New("a purge has changed the index meanwhile")
 // checkBatch notes the duplicates of a batch, and returns the samples to add to the index.
 func (d *Deduplicator) checkBatch(index *state.DuplicateIndex, entries []fingerprint.Entry) ([]fingerprint.Entry, error) {
 	d.stats.Checked += len(entries)
+	d.replacements += lists.Count(entries, func(e fingerprint.Entry) bool { return e.Name.Attempt > 0 })
 	hasNewerTexts := slices.ContainsFunc(entries, func(e fingerprint.Entry) bool { return e.Tone == fingerprint.TextTone })
 
 	stored := 0
@@ -236,6 +245,9 @@ func (d *Deduplicator) checkBatch(index *state.DuplicateIndex, entries []fingerp
 
 	fresh, truncated := batch.Decide(func(duplicate fingerprint.Duplicate) {
 		d.stats.Duplicates++
+		if duplicate.Name.Attempt > 0 {
+			d.repeatedReplacements++
+		}
 		d.bySplit[split{duplicate.Name.Round, duplicate.Name.Domain}]++
 		d.found = append(d.found, match{
 			sample:   d.id(duplicate.Name),
@@ -276,21 +288,54 @@ func (d *Deduplicator) Recorded(event state.Deduplicated) {
 	d.lastRevoke = event.LastRevoke
 }
 
+// Pause returns the result of a probe: the command that pauses the campaign, or nil.
+func (d *Deduplicator) Pause() *state.SteerCampaign {
+	reason := d.collapseReason()
+	if reason == "" {
+		return nil
+	}
+	return &state.SteerCampaign{
+		Campaign: d.pass.Unchecked.Campaign,
+		To:       state.Paused,
+		Author:   state.SystemAuthor,
+		Version:  d.pass.campaign.Steered.Version(),
+		Reason:   reason,
+	}
+}
+
+// minRepeatedReplacements is the number of repeated replacements below which chance may be the cause.
+const minRepeatedReplacements = 8
+
 // collapseReason returns the reason to pause the campaign, or "". It is paused if several samples, and more than half,
-// of one split of a round are duplicates: most replacements would be duplicates, too.
+// of one split of a round are duplicates: most replacements would be duplicates, too. A campaign that has not asked for
+// the gate duplicates is also paused if most replacements are, because it would lose the scenarios that cannot vary.
 func (d *Deduplicator) collapseReason() string {
+	const copies = "%d of the %d %s are copies (%s is %s): make the generator use each sample's seed; " + loop.MayRepeatRemedy
+	hasGate := slices.Contains(d.pass.campaign.Campaign.Gates, loop.DuplicatesGate)
 	for _, m := range d.found {
 		name := d.name(m.sample)
 		key := split{name.Round, name.Domain}
-		if n := d.bySplit[key]; n > 1 && 2*n > d.pass.committed[key] {
-			example := d.duplicate(m)
-			return fmt.Sprintf(
-				"gate %s rejected %d of the %d %s samples of round %d (%s is %s): make the generator use each sample's seed; "+
-					"if the samples are meant to be alike, set the gate's parameters members, within or near",
-				loop.DuplicatesGate, n, d.pass.committed[key], key.domain, key.round, name.Key(), example.Reason())
+		n := d.bySplit[key]
+		if n <= 1 || 2*n <= d.pass.committed[key] {
+			continue
 		}
+
+		example := d.duplicate(m)
+		samples := fmt.Sprintf("%s samples of round %d", key.domain, key.round)
+		if !hasGate {
+			return fmt.Sprintf(copies, n, d.pass.committed[key], samples, name.Key(), example.Reason())
+		}
+		return fmt.Sprintf(
+			"gate %s rejected %d of the %d %s (%s is %s): make the generator use each sample's seed; "+
+				"if the samples are meant to be alike, set the gate's parameters members, within or near",
+			loop.DuplicatesGate, n, d.pass.committed[key], samples, name.Key(), example.Reason())
 	}
-	return ""
+
+	if hasGate || d.repeatedReplacements < minRepeatedReplacements || 2*d.repeatedReplacements <= d.replacements {
+		return ""
+	}
+	example := d.duplicate(d.found[len(d.found)-1])
+	return fmt.Sprintf(copies, d.repeatedReplacements, d.replacements, "replacements", example.Name.Key(), example.Reason())
 }
 
 func (d *Deduplicator) duplicate(m match) Duplicate {

@@ -47,6 +47,7 @@ func (p *passes) index() *RunIndex {
 // try checks the samples in (after, through], in batches of three.
 func (p *passes) try(after, through uint64) (*Deduplicator, error) {
 	pass := &DedupPass{Kept: loop.FingerprintQuery{Through: after}, Unchecked: loop.FingerprintQuery{After: after, Through: through}}
+	pass.campaign = &state.Campaign{Campaign: &loop.Campaign{}}
 	d := NewDeduplicator(pass, p.index())
 	d.BatchSize = 3
 	return d, d.Check(p.fingerprints)

@@ -32,6 +32,8 @@ type Reconciler struct {
 	endingSince time.Time
 	// awaitingReplacementsSince is when the latest round was first seen to be settled, but to lack replacements.
 	awaitingReplacementsSince time.Time
+	// probed is the number of samples that the last probe for copies has covered.
+	probed uint64
 }
 
 // NewReconciler returns a Reconciler for a campaign.
@@ -122,6 +124,9 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	// half done. This is the common case, so it comes before s.Campaign, which sums all rounds.
 	isGenerating := started && !roundSettled(s, c.name, &round)
 	if isGenerating && !mustEnd && dedup.Partial == 0 {
+		if dedup.Checked == 0 && dedup.Due() && steered.To == "" {
+			return c.probe(s, &round)
+		}
 		return Step{}
 	}
 
@@ -171,6 +176,33 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 		step.Until = next.Until
 	}
 	return c.towardsPublishing(s, step, now)
+}
+
+// Each probe covers probeGrowth times the samples of the last, within these limits.
+const (
+	minProbe    = 100
+	maxProbe    = 200_000
+	probeGrowth = 4
+)
+
+// probe returns a step that looks for copies early in the first round, if that is due, so that a generator that repeats
+// itself does not make the whole round. It is due only in the round's first quarter: the copies of a larger part would
+// pause the campaign again after the generator is fixed.
+func (c *Reconciler) probe(s *state.State, round *state.Round) Step {
+	committed := round.Total.Committed
+	if committed < max(minProbe, probeGrowth*c.probed) || committed > min(maxProbe, round.Total.Pending/3) {
+		return Step{}
+	}
+
+	c.probed = committed
+	if gating := s.Gating(c.name); gating == nil || !gating.RejectsCopies {
+		return Step{}
+	}
+
+	campaign, _ := s.Campaign(c.name)
+	pass := passOf(s, &campaign)
+	pass.IsProbe = true
+	return Step{Action: Deduplicate, Campaign: campaign, DedupPass: pass}
 }
 
 // towardsPublishing returns the step towards a settled campaign's next dataset version, or a step that waits.

@@ -181,6 +181,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 		lastRevoke:    r.LastRevoke,
 
 		fastFingerprints: r.FastFingerprints,
+		rejectsCopies:    r.RejectsCopies,
 		expiredRounds:    r.ExpiredRounds,
 		visits:           r.Visits,
 	}

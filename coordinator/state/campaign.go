@@ -41,6 +41,7 @@ type campaign struct {
 	from      *DatasetName // see CreateCampaign
 	// fastFingerprints selects the version of the gate duplicates: see CreateCampaign.
 	fastFingerprints bool
+	rejectsCopies    bool // see CreateCampaign
 	// lastRevoke is the catalogue sequence at which a committed sample was last taken back, or 0.
 	lastRevoke     uint64
 	deduplication  Deduplication
@@ -121,6 +122,7 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 		from:          c.From,
 
 		fastFingerprints: c.FastFingerprints,
+		rejectsCopies:    c.RejectsCopies,
 	}
 	s.migrateCampaign(campaignName)
 

@@ -135,6 +135,9 @@ type CreateCampaign struct {
 	From *DatasetName `cbor:"5,keyasint,omitempty"`
 	// FastFingerprints sets loop.Gating.FastFingerprints for good. A duplicate command does not change it.
 	FastFingerprints bool `cbor:"6,keyasint,omitempty"`
+	// RejectsCopies makes the campaign reject identical samples, unless its gates allow them (C28). A duplicate command
+	// does not change it.
+	RejectsCopies bool `cbor:"7,keyasint,omitempty"`
 }
 
 // SteerCampaign pauses, resumes or permanently closes a campaign. If the campaign is already in that state, the command

@@ -79,6 +79,11 @@ func (s *State) deduplicate(pass *Deduplicate) Event {
 		event.Halted = true
 	}
 
+	reason := duplicateReason
+	if c.rejectsOnlyCopies() {
+		reason += "; " + loop.MayRepeatRemedy
+	}
+
 	// Take back the commit of each duplicate, and reject it.
 	for _, sample := range pass.Samples {
 		name := sample.Name
@@ -87,11 +92,11 @@ func (s *State) deduplicate(pass *Deduplicate) Event {
 
 		switch {
 		case c.steered.To == Closed: // nothing is generated again (C13)
-			comp.rejectLast(name.Index, name.Attempt, loop.DuplicatesGate, duplicateReason)
+			comp.rejectLast(name.Index, name.Attempt, loop.DuplicatesGate, reason)
 		case c.steered.Halt: // no attempt so far counts towards the limit (C4)
 			comp.rejectRefunding(name.Index, name.Attempt, name.Attempt+1) // attempts are numbered from 0
 		default:
-			comp.reject(name.Index, name.Attempt, c.spec.MaxAttempts, loop.DuplicatesGate, duplicateReason)
+			comp.reject(name.Index, name.Attempt, c.spec.MaxAttempts, loop.DuplicatesGate, reason)
 		}
 	}
 

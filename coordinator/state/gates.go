@@ -90,7 +90,16 @@ func (s *State) Gating(campaign string) *loop.Gating {
 		gating = cmp.Or(gating, &loop.Gating{})
 		gating.FastFingerprints = true
 	}
+	if c.rejectsOnlyCopies() {
+		gating = cmp.Or(gating, &loop.Gating{})
+		gating.RejectsCopies = true
+	}
 	return gating
+}
+
+// rejectsOnlyCopies reports whether the campaign rejects identical samples without the gate duplicates.
+func (c *campaign) rejectsOnlyCopies() bool {
+	return c.rejectsCopies && !slices.Contains(c.spec.Gates, loop.DuplicatesGate) && !c.spec.AllowsRepeats()
 }
 
 // GateSetups returns the setups that a campaign's gates have had, from the first to the current.

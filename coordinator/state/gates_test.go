@@ -159,3 +159,34 @@ func TestACampaignKeepsItsVersionOfTheGateDuplicates(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANewCampaignRejectsCopiesUnlessItsGatesDecideC28(t *testing.T) {
+	mayRepeat := loop.GateSetups{loop.MediaGate: {Parameters: []byte(`{"may_repeat":true}`)}}
+	for name, c := range map[string]struct {
+		isNew  bool
+		gates  []string
+		setups loop.GateSetups
+		want   bool
+	}{
+		"a new campaign":      {true, []string{loop.MediaGate}, nil, true},
+		"a stored campaign":   {false, []string{loop.MediaGate}, nil, false},
+		"may_repeat":          {true, []string{loop.MediaGate}, mayRepeat, false},
+		"the gate duplicates": {true, []string{loop.DuplicatesGate, loop.MediaGate}, nil, false},
+	} {
+		s := prepared(t, 8, 1, 3)
+		mustApply[VersionRaised](t, s, Command{RaiseVersion: &RaiseVersion{To: LatestVersion}})
+		campaign := testCampaign("other", 8, 1)
+		campaign.Gates = c.gates
+		campaign.GateSetups = c.setups
+		for _, requested := range []bool{c.isNew, !c.isNew} { // the second is a retry, as after an upgrade
+			command := createCampaign(campaign)
+			command.CreateCampaign.RejectsCopies = requested
+			mustApply[CampaignCreated](t, s, command)
+		}
+
+		for _, s := range andRestored(t, s) {
+			gating := s.Gating("other")
+			wantEqual(t, name, gating != nil && gating.RejectsCopies, c.want)
+		}
+	}
+}

@@ -83,6 +83,7 @@ type campaignRecord struct {
 	FastFingerprints bool    `cbor:"23,keyasint,omitempty"`
 	ExpiredRounds    int     `cbor:"24,keyasint,omitempty"`
 	Visits           []Visit `cbor:"25,keyasint,omitempty"`
+	RejectsCopies    bool    `cbor:"31,keyasint,omitempty"`
 }
 
 // metersRecord is a campaign's total usage and the per-connection readings that are still kept.

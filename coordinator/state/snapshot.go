@@ -259,6 +259,7 @@ func (e *emitter) campaign(c *campaign) {
 		Meters:        c.meters.toRecord(),
 
 		FastFingerprints: c.fastFingerprints,
+		RejectsCopies:    c.rejectsCopies,
 		ExpiredRounds:    c.expiredRounds,
 		Visits:           c.visits,
 	}

@@ -80,6 +80,8 @@ const (
 	ListingWithdrawals = 14
 	// FixingShares adds the keys quota_shares and fixed_evaluation of a campaign.
 	FixingShares = 14
+	// RejectingCopies adds CreateCampaign.RejectsCopies.
+	RejectingCopies = 14
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -135,6 +137,8 @@ func (c *Command) RequiredVersion() int {
 		c.OpenRound != nil && c.OpenRound.hasStatedShares(),
 		c.ProposeRound != nil && c.ProposeRound.Open.hasStatedShares():
 		return FixingShares
+	case c.CreateCampaign != nil && c.CreateCampaign.RejectsCopies:
+		return RejectingCopies
 	}
 	return MinimumVersion
 }

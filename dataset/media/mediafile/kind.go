@@ -15,7 +15,7 @@ import (
 )
 
 // Gate is the name of the gate that reads these files.
-const Gate = "media"
+const Gate = loop.MediaGate
 
 // Kind is a family of formats. Its value is that of the reader's protocol.
 type Kind string
