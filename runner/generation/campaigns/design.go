@@ -1,6 +1,7 @@
 package campaigns
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/decide"
 	"hone/loop/space"
 	"hone/runner/generation/request"
 	"hone/runner/project"
@@ -59,7 +61,8 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 	}
 
 	base.LearnFrom = d.LearnFrom(name)
-	text, err = project.WithKeys(text, true /* replace */, yaml.MapItem{Key: "learn_from", Value: base.LearnFrom})
+	shared := append(d.repeatedProblemsKeys(), yaml.MapItem{Key: "learn_from", Value: base.LearnFrom})
+	text, err = project.WithKeys(text, true /* replace */, shared...)
 	if err != nil {
 		return nil, err
 	}
@@ -108,19 +111,30 @@ func (d *Design) withSingleSamples(document []byte, arm string) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	added := append(d.mediaGateKeys(), yaml.MapItem{Key: "samples", Value: rounds}, yaml.MapItem{Key: "rounds", Value: rounds})
+	added := []yaml.MapItem{d.mediaGateKey(), {Key: "samples", Value: rounds}, {Key: "rounds", Value: rounds}}
 	return project.WithKeys(document, true /* replace */, added...)
 }
 
-// mediaGateKeys returns the key gates for a campaign that drops the project's gates. Every campaign has the gate media,
-// so it needs the project's parameters for that gate, such as the files to ignore.
-func (d *Design) mediaGateKeys() []yaml.MapItem {
-	for _, gate := range d.declaredGates() {
-		if parameters, _ := gate.(map[string]any); parameters["media"] != nil {
-			return []yaml.MapItem{{Key: "gates", Value: []any{gate}}}
-		}
+// mediaGateKey returns the key gates with some further gates, and the gate media. That has the project's parameters, such
+// as the files to ignore, and allows repeats.
+func (d *Design) mediaGateKey(further ...any) yaml.MapItem {
+	media := map[string]any{loop.MediaGate: d.BaseCampaign.GateSetups.MediaWithRepeats()}
+	return yaml.MapItem{Key: "gates", Value: append(further, media)}
+}
+
+// repeatedProblemsKeys lets all arms repeat samples if the server lets the arm that steers by rewards do so.
+func (d *Design) repeatedProblemsKeys() []yaml.MapItem {
+	steersByRewards := cmp.Or(d.Policy.Objective, d.BaseCampaign.Policy) == decide.ObjectiveReward // also a built-in's name
+	if !steersByRewards || d.BaseCampaign.Evaluation.Samples() > 0 {
+		return nil
 	}
-	return nil
+
+	further := slices.DeleteFunc(d.declaredGates(), func(gate any) bool {
+		parameters, _ := gate.(map[string]any)
+		_, isMedia := parameters[loop.MediaGate]
+		return isMedia || gate == loop.MediaGate
+	})
+	return []yaml.MapItem{d.mediaGateKey(further...)}
 }
 
 // declaredGates returns the entries of the key gates in the project's campaign.

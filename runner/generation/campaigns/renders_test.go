@@ -9,7 +9,7 @@ import (
 	"hone/runner/userdata/photos"
 )
 
-func TestRendersKeepOnlyTheGateMediaWithItsParameters(t *testing.T) {
+func TestRendersKeepOnlyTheGateMediaWithItsParametersAndMayRepeat(t *testing.T) {
 	space, err := spec.ParseSpace([]byte("{name: s, factors: [{name: part, levels: [bolt, nut]}]}"))
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +25,8 @@ func TestRendersKeepOnlyTheGateMediaWithItsParameters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := renders.Campaign; !slices.Equal(got.Gates, []string{"media"}) || !got.GateSetups.Equal(campaign.GateSetups) {
-		t.Errorf("the renders have the gates %v with %v, want media with %v", got.Gates, got.GateSetups, campaign.GateSetups)
+	const want = `{"ignore":["scene.bin"],"may_repeat":true}`
+	if got := renders.Campaign; !slices.Equal(got.Gates, []string{"media"}) || string(got.GateSetups["media"].Parameters) != want {
+		t.Errorf("the renders have the gates %v with %s, want media with %s", got.Gates, got.GateSetups["media"].Parameters, want)
 	}
 }

@@ -100,7 +100,7 @@ func (d *Design) checkDocument(name string) ([]byte, error) {
 		"price", "priority", "max_attempts", "forbid_licenses",
 	}
 	root = lists.Filter(root, func(item yaml.MapItem) bool { return slices.Contains(kept, item.Key) })
-	root = append(root, d.mediaGateKeys()...)
+	root = append(root, d.mediaGateKey())
 	return yaml.Marshal(append(root, yaml.MapItem{Key: "make", Value: []any{wanted}}))
 }
 

@@ -61,10 +61,14 @@ func RenderCount(campaign *loop.Campaign) uint64 {
 }
 
 // Renders returns the request for the images on which a campaign's camera is fitted. Their only gate is media, with the
-// campaign's parameters. id makes the request's name unique.
+// campaign's parameters. They may repeat, since it may be the camera that makes samples differ. id makes the request's
+// name unique.
 func (p *Camera) Renders(campaign *loop.Campaign, id, priority string) (*request.Request, error) {
 	wanted := []space.Request{{Slice: campaign.Hold, Count: RenderCount(campaign)}}
-	isMedia := func(gate string) bool { return gate == mediafile.Gate }
+	parameters, err := loop.CanonicalParameters(campaign.GateSetups.MediaWithRepeats())
+	if err != nil {
+		return nil, err
+	}
 	return request.New(p.Base, wanted, request.Options{
 		Name:       RendersName(p.Base.Name, id),
 		Generator:  campaign.PinnedGenerator(),
@@ -73,8 +77,8 @@ func (p *Camera) Renders(campaign *loop.Campaign, id, priority string) (*request
 		UnitSize:   campaign.UnitSize,
 		Block:      request.BlockText(renderBlock(campaign)),
 		Priority:   priority,
-		Gates:      lists.Filter(lists.SortedKeys(campaign.GateSetups), isMedia),
-		GateSetups: campaign.GateSetups,
+		Gates:      []string{mediafile.Gate},
+		GateSetups: loop.GateSetups{mediafile.Gate: {Parameters: parameters}},
 	})
 }
 
