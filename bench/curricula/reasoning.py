@@ -98,6 +98,7 @@ class Trial:
             "rounds": self.rounds,
             "unit_size": 400,
             "learn_from": [{"model_line": name}],
+            "gates": [{"media": {"may_repeat": True}}],
         }
         client.post("/v1/campaigns", document)
 

@@ -155,6 +155,7 @@ class Trial:
             "samples": self.samples,
             "rounds": self.rounds,
             "learn_from": [{"model_line": name}],
+            "gates": [{"media": {"may_repeat": True}}],
         }
         server.run("campaign", "create", "-", document=campaign)
         return name

@@ -135,6 +135,7 @@ class Task:
             "rounds": rounds,
             "unit_size": 512,
             "learn_from": [{"model_line": name}],
+            "gates": [{"media": {"may_repeat": True}}],
         }
         self.server.run("campaign", "create", "-", document=campaign)
         return name

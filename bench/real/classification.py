@@ -206,7 +206,7 @@ def _banking(folder: Path, cache: Path, seed: int) -> Classification:
     return Classification(
         space=json.dumps({"name": "questions", "factors": factors}),
         generator=Path(__file__).with_name("write_questions.py"),
-        campaign={"samples": SAMPLES, "quota_by": "intent"},
+        campaign={"samples": SAMPLES, "quota_by": "intent", "gates": [{"media": {"may_repeat": True}}]},
         shares=SHARES["banking77"],
         reader=read,
         learner=learners.logistic,

@@ -69,6 +69,7 @@ class Project:
         space = self.world.space
         campaign = {"name": "bench", "space": space["name"], "generator": "images", "seed": self.seed}
         campaign |= {"samples": samples, "unit_size": 256, "quota_by": space["factors"][0]["name"]}
+        campaign["gates"] = [{"media": {"may_repeat": True}}]  # a world may draw from a pool of images
         for name, document in {"space": space, "campaign": campaign, "hone": settings}.items():
             (self._project / f"{name}.yaml").write_text(yaml.safe_dump(document))
 

@@ -19,6 +19,7 @@ def make(draft):
     picture, mask = numpy.zeros((32, 48, 3), numpy.uint8), numpy.zeros((32, 48), numpy.uint8)
     mask[4:12, 8:20] = 1
     picture[mask == 1] = 255
+    picture[0, :8, 0] = list(draft.rng.randbytes(8))
     boxes = [{"class": draft.scenario["shape"], "box": [8, 4, 12, 8]}]
     return {"image.png": picture, "boxes.json": boxes, "mask.png": mask}
 

@@ -102,7 +102,7 @@ func TestEveryCampaignRejectsBrokenFiles(t *testing.T) {
 		return exec.Command(honeBinary(t), "serve", "--data", c.data("server"), "--listen", strings.TrimPrefix(c.server, "http://"))
 	}
 	c.commands["worker"] = func() *exec.Cmd {
-		const everyOtherIsNaN = `grey=if [ $(({seed} % 2)) = 0 ]; then echo '[NaN]'; else echo '[1]'; fi > {dir}/pose.json`
+		const everyOtherIsNaN = `grey=if [ $(({seed} % 2)) = 0 ]; then echo '[NaN]'; else echo '[{seed}]'; fi > {dir}/pose.json`
 		cmd := exec.Command(honeBinary(t), "work", "--server", c.server, "--data", c.data("worker"), "--generator-cmd", everyOtherIsNaN)
 		cmd.Dir = t.TempDir()
 		return cmd

@@ -209,6 +209,9 @@ func (blank) Committed(context.Context, loop.Selection, ...uint64) iter.Seq2[loo
 		yield(loop.CommittedSample{}, errors.New("this view shows nothing"))
 	}
 }
+func (blank) Fingerprints(context.Context, loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error] {
+	return func(func(loop.Fingerprinted, error) bool) {}
+}
 func (blank) Locate(context.Context, []loop.Digest) (map[loop.Digest]loop.Address, error) {
 	return nil, nil
 }

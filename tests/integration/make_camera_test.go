@@ -62,10 +62,11 @@ func writeSquarePhotographs(t *testing.T, dir string) {
 func TestMakeWithACameraInAProject(t *testing.T) {
 	long.Large(t)
 	dir := smallProject(t, map[string]string{
-		"space.yaml":    "name: s\nfactors:\n  - {name: kind, levels: [a, b]}\n",
-		"campaign.yaml": "{name: c, space: s, generator: g, samples: 200, seed: 7, quota_by: kind, gates: [labels]}",
-		"generator.py":  squareGenerator,
-		"train.py":      "",
+		"space.yaml": "name: s\nfactors:\n  - {name: kind, levels: [a, b]}\n",
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 200, seed: 7, quota_by: kind, " +
+			"gates: [labels, {media: {may_repeat: true}}]}",
+		"generator.py": squareGenerator,
+		"train.py":     "",
 	})
 	writeSquarePhotographs(t, filepath.Join(dir, "photos"))
 	run := func(flags ...string) (made datacmd.MakeResult, stderr string) {

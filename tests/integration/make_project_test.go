@@ -217,7 +217,7 @@ func TestMakeContinuesACampaignOnlyIfTheGeneratorMakesTheSameBytes(t *testing.T)
 	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{
-		"hone.yaml": "generator: cat ../{kind} > {dir}/text.txt",
+		"hone.yaml": "generator: (cat ../{kind}; echo {seed}) > {dir}/text.txt",
 		"../a":      "first",
 		"../b":      "first",
 	})

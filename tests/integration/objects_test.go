@@ -243,6 +243,8 @@ func (c *checker) readPart(key string, b []byte) part {
 				switch a := chunk.(type) {
 				case *array.String:
 					values = append(values, strings.Clone(a.Value(row)))
+				case *array.Binary:
+					values = append(values, string(a.Value(row)))
 				case *array.Int32:
 					values = append(values, int64(a.Value(row)))
 				case *array.Int64:

@@ -168,7 +168,8 @@ func (s *starterRun) samples(t *testing.T, g *recordedGenerator) map[string]any 
 	out := s.data("out-" + g.Name)
 	request := []string{"make", "--space", space.Name, "--generator", g.Name, "--name", g.Name, "--to", out}
 	request = append(request, "-n", "4", "--seed", "7")
-	request = append(request, "--gates", `{media: {ignore: ["*"]}}`) // some files are texts with the names of images
+	gates := `{media: {ignore: ["*"], may_repeat: true}}` // some files are texts with the names of images
+	request = append(request, "--gates", gates)
 	if *releasedBinary != "" {
 		s.run(t, request...)
 	} else { // saves a process

@@ -161,7 +161,7 @@ func TestRunStartsAgainIfTheGeneratorMakesOtherBytes(t *testing.T) {
 	t.Parallel()
 	dir := smallProject(t, map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 8, quota_by: kind}",
-		"hone.yaml":     "generator: cat ../{kind} > {dir}/text.txt",
+		"hone.yaml":     "generator: (cat ../{kind}; echo {seed}) > {dir}/text.txt",
 		"train.py":      "",
 		"../a":          "first",
 		"../b":          "first",
@@ -409,7 +409,7 @@ setup: hone space put space.yaml && hone import dev --space s --name dev
 outcomes: {dev@1: dev.csv, test: test.csv}`,
 		},
 		"the generator copies test images": {
-			"mkdir -p test/a; mv photos/0.png test/a",
+			"mkdir -p test/a; mv photos/0.png test/a; sed -i 's/}$/, " + mayRepeat + "}/' campaign.yaml",
 			strings.Replace(likeSettings, "python3 -S render.py {scenarios}", "cp test/a/0.png {dir}", 1) +
 				"validation: test",
 		},

@@ -53,6 +53,7 @@ echo "$HONE_ARM has $(grep -c real- "$2/list") real and $samples generated; righ
 (echo sample,score; sed 's/$/,1/' "$2/list") > "$2/scores.csv"`,
 	}
 	maps.Copy(all, files)
+	all["campaign.yaml"] = strings.TrimSuffix(all["campaign.yaml"], "}") + ", " + mayRepeat + "}" // all have render.jpg
 
 	for name, text := range all {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {

@@ -44,6 +44,9 @@ def make(draft):
 hone.serve(make)
 `
 
+// mayRepeat is the line of a campaign that allows identical samples.
+const mayRepeat = "gates: [{media: {may_repeat: true}}]"
+
 // smallProject writes a project into a folder whose path has a space. A change with empty text removes that file.
 func smallProject(t *testing.T, changes map[string]string) string {
 	t.Helper()
