@@ -76,7 +76,8 @@ learn_from:
 # Checks that every sample must pass. A rejected sample is generated again, with the same scenario
 # and a new seed. format requires image.png and label.json, and blank an image with more than one
 # colour; `hone gate list` shows all gates. If the first 64 samples are all rejected, the campaign
-# pauses and reports why. Every campaign also has the gate media, which rejects broken and blank files.
+# pauses and reports why. Every campaign also has the gate media, which rejects broken and blank files,
+# and identical samples.
 gates: [format, blank]
 # A gate may have parameters, such as a dataset of valid samples that calibrates its thresholds. The
 # calibrated gates together reject at most the share false_rejections of the valid samples in any stratum.

@@ -146,6 +146,7 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 		From:          from,
 
 		FastFingerprints: true,
+		RejectsCopies:    c.rejectsCopies(ctx, &campaign, policy.arms.Stable),
 	}
 	var event state.Event
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) },

@@ -16,6 +16,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/server/httpapi/route"
 )
 
@@ -35,6 +36,16 @@ func (c *routes) addMediaGate(ctx context.Context, campaign *loop.Campaign) {
 	if isNeeded {
 		campaign.Gates = mediafile.WithGate(campaign.Gates)
 	}
+}
+
+// rejectsCopies reports whether a new campaign rejects identical samples, unless its gates allow them. A policy that
+// steers by rewards asks for the same problems again on purpose, which is harmless without evaluation samples. policy may
+// be nil.
+func (c *routes) rejectsCopies(ctx context.Context, campaign *loop.Campaign, policy *decide.Policy) bool {
+	var isSupported bool
+	c.View(ctx, func(s *state.State) { isSupported = s.Version() >= state.RejectingCopies })
+	repeatsProblems := policy != nil && policy.Objective == decide.ObjectiveReward && campaign.Evaluation.Samples() == 0
+	return isSupported && slices.Contains(campaign.Gates, mediafile.Gate) && !repeatsProblems
 }
 
 // pinGates validates a campaign's gates and their parameters, and pins their references. A dataset that is named
