@@ -40,6 +40,7 @@
 //   - [hone/loop/monitoring]: the rules of alerts
 //   - [hone/loop/drifting]: the rule of weeks, which tells drift from daily swings
 //   - [hone/loop/spacechange]: the differences between two versions of a space
+//   - [hone/loop/release]: the differences between two versions of a generator
 //   - [hone/loop/decide]: policies, strategies, the next round, and what-if analysis
 //
 // They share these helpers:

@@ -1,6 +1,9 @@
 package loop
 
-import "hone/loop/sample"
+import (
+	"hone/loop/sample"
+	"hone/loop/space"
+)
 
 // This file defines the query that reads a decision's evidence from a view (see catalogue_change.go). A model line is
 // a series of versions of one model. A version is sealed once all its outcomes have been posted.
@@ -25,6 +28,8 @@ type EvidenceQuery struct {
 	// Timed also requests Made.Millis. Timings depend on the workers and their load, so a rerun of the
 	// campaign may decide differently.
 	Timed bool
+	// Releases excludes the outcomes on those of the campaign's samples in which they have found a fault (C54).
+	Releases []space.Release
 
 	// The remaining fields select what Evidence.Scores holds.
 

@@ -7,6 +7,8 @@ type Keys struct {
 	KeepRounds       int    `cbor:"1,keyasint,omitempty"`
 	FollowDeployment bool   `cbor:"2,keyasint,omitempty"`
 	Weights          string `cbor:"3,keyasint,omitempty"`
+	// Trusted is a generator's NAME@VERSION that a user has accepted (C54). No document has this key.
+	Trusted string `cbor:"4,keyasint,omitempty"`
 }
 
 // KeysOf returns the keys of a campaign.
@@ -46,7 +48,7 @@ func (s *State) changeKeys(cmd *ChangeKeys) Event {
 	if rejection != nil {
 		return *rejection
 	}
-	if cmd.Keys == KeysOf(c.spec) {
+	if cmd.Keys == s.NextKeys(cmd.Campaign) {
 		return Configured{Duplicate: true}
 	}
 
@@ -65,6 +67,14 @@ func (s *State) changeKeys(cmd *ChangeKeys) Event {
 		return *rejection
 	}
 	return Configured{}
+}
+
+// NextKeys returns the keys that apply to the next round of an existing campaign.
+func (s *State) NextKeys(campaign string) Keys {
+	c := s.campaigns[campaign]
+	keys := KeysOf(c.spec)
+	keys.Trusted = s.KeysAt(campaign, len(c.rounds)+1).Trusted
+	return keys
 }
 
 // KeysAt returns the keys that apply to a round of a campaign.

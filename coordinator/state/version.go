@@ -82,6 +82,8 @@ const (
 	FixingShares = 14
 	// RejectingCopies adds CreateCampaign.RejectsCopies.
 	RejectingCopies = 14
+	// TryingReleases adds Budget.Releases and Keys.Trusted.
+	TryingReleases = 14
 
 	// MinimumVersion is that of the previous release. A leader activates it before it serves, so the code that proposes
 	// commands need not ask for an earlier one.
@@ -139,11 +141,17 @@ func (c *Command) RequiredVersion() int {
 		return FixingShares
 	case c.CreateCampaign != nil && c.CreateCampaign.RejectsCopies:
 		return RejectingCopies
+	case c.ChangeKeys != nil && c.ChangeKeys.Keys.Trusted != "",
+		c.OpenRound != nil && c.OpenRound.hasReleases(),
+		c.ProposeRound != nil && c.ProposeRound.Open.hasReleases():
+		return TryingReleases
 	}
 	return MinimumVersion
 }
 
 func (o *OpenRound) hasStatedShares() bool { return o.Budget != nil && o.Budget.StatedShares }
+
+func (o *OpenRound) hasReleases() bool { return o.Budget != nil && len(o.Budget.Releases) > 0 }
 
 // requiredVersion returns the oldest encoding version that supports all commands of the entry, so that the nodes of the
 // previous release can read it whenever possible.

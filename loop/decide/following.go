@@ -21,6 +21,7 @@ func decideFollowing(
 			d := decision{budget: b, round: &round}
 			d.record(notes...)
 			d.record(notesOnPhotographs(&b)...)
+			d.record(notesOnReleases(&b)...)
 		}
 		return round, err
 	}

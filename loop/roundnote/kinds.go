@@ -39,6 +39,15 @@ var (
 		"Dataset %s has too little to compare the samples with (usable images: %d), so it does not move the tilt yet.")
 )
 
+// Releases of the generator.
+var (
+	GeneratorChanged = declare("generator_changed",
+		"The generator has changed from %s to %s. Hone has compared %d pairs of samples with the same scenarios.")
+	ReleaseDiffers = declare("release_differs", "%s differs from %s: %s.")
+	ReleaseFaulty  = declare("release_faulty",
+		"%s may be faulty, compared with %s: %s. The outcomes on those samples do not steer.")
+)
+
 // Slice discovery and boosts.
 var (
 	TooFewRows = declare("too_few_rows",

@@ -43,6 +43,9 @@ type Budget struct {
 	Observed *RecentObservations `json:"observed,omitempty"`
 	// Photographs records the recent photographs of a campaign that follows them. It changes only the round's notes.
 	Photographs []RecentPhotographs `json:"photographs,omitempty"`
+	// Releases records the comparisons of the generator's versions. It changes only the round's notes, because the
+	// evidence already lacks the outcomes that they exclude.
+	Releases []Release `json:"releases,omitempty"`
 
 	// Revision is the [CurrentRevision] of the release that decided the round. Decide does not read it.
 	Revision int `json:"revision,omitempty"`
