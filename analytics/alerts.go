@@ -32,7 +32,7 @@ var (
 		name:    "alerts",
 		comment: "The open alerts, and the latest 1,000 ended ones of each space.",
 		columns: []sqlColumn{
-			varcharColumn("rule", "failures, version, limit, drift, photographs, generator, overdue, ended, night or unchecked."),
+			varcharColumn("rule", "failures, version, limit, drift, photographs, generator, release, overdue, ended, night or unchecked."),
 			timestampColumn("began_at", "When the problem was found."),
 			timestampColumn("ended_at", "When the alert ended; NULL while the problem lasts."),
 			varcharColumn("space", "The space."),

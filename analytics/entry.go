@@ -118,7 +118,7 @@ func (e *evidenceEntry) outcomesQuery(r *evidenceReader, columns string) string 
 		// DuckDB does not infer this filter from _age. It lets the scan skip rows of other versions.
 		condition += " AND model_version IN " + e.distinctValues(func(m loop.EvidenceModel) string { return m.Version })
 	}
-	condition += " AND " + judgedBy + " IS NOT NULL"
+	condition += " AND " + judgedBy + " IS NOT NULL" + r.withoutFaults
 
 	if r.hasWithdrawn { // otherwise the query need not read the digests
 		condition += " AND " + r.layout.isNotWithdrawnSQL()

@@ -88,8 +88,9 @@ type evidenceReader struct {
 	preaggregateRatio float64 // see View.preaggregateRatio
 	executor          evidence.Executor
 	codes             packedCodes
-	hasWithdrawn      bool // the space has withdrawn samples
-	graded            bool // some entry measures how severe a failure is, so all rows have a severity
+	hasWithdrawn      bool   // the space has withdrawn samples
+	withoutFaults     string // the result of withoutFaultsSQL
+	graded            bool   // some entry measures how severe a failure is, so all rows have a severity
 	rows              evidence.EvidenceRows
 	evidence          loop.Evidence
 	first             evidenceEntry // an objective reads only the first entry
@@ -125,6 +126,7 @@ func (r *evidenceReader) readEntries(ctx context.Context, q *loop.EvidenceQuery)
 	}
 
 	r.first = entries[0]
+	r.withoutFaults = r.withoutFaultsSQL(q)
 	if err := r.conn.QueryRowContext(ctx, queries.Text("has_withdrawn", q.Space)).Scan(&r.hasWithdrawn); err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ const (
 	RuleDrift       = "drift"
 	RulePhotographs = "photographs"
 	RuleGenerator   = "generator"
+	RuleRelease     = "release"
 	RuleOverdue     = "overdue"
 	RuleEnded       = "ended"
 	RuleNight       = "night"

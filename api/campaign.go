@@ -377,6 +377,7 @@ type SetKeys struct {
 	KeepRounds       *int   `json:"keep_rounds,omitempty" minimum:"0" maximum:"10000" doc:"How many of the latest rounds to keep; 0 lets no further round expire"`
 	FollowDeployment *bool  `json:"follow_deployment,omitempty"`
 	Weights          string `json:"weights,omitempty" enum:"round,present"`
+	Trust            string `json:"trust,omitempty" maxLength:"192" doc:"A generator's NAME@VERSION whose changes are intended"`
 	Steer
 }
 

@@ -92,6 +92,8 @@ type campaignRunner struct {
 	reviseAfter time.Time
 	// waitUntil is the latest step's [leader.Step.Until].
 	waitUntil time.Time
+	// offeredAt is when a worker last had the version that the campaign tries, if it is the trial of a release.
+	offeredAt time.Time
 }
 
 // retryAfter is the initial backoff after a failed step; it doubles up to maxRetryAfter.
@@ -180,11 +182,18 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 		if found, err := c.revokeLate(ctx, &step.Campaign); found || err != nil {
 			return step.Action, err
 		}
-		return c.publishStep(ctx, &step)
+		action, err := c.publishStep(ctx, &step)
+		if err == nil { // a trial runs while the model trains
+			_, err = c.tryReleases(ctx, &step.Campaign)
+		}
+		return action, err
 	case leader.Open, leader.Propose:
 		// A move to a newer version of the space outdates the step too.
 		if moved, err := c.t.adoptLatestSpace(ctx, &step.Campaign); moved || err != nil {
 			return step.Action, err
+		}
+		if mustWait, err := c.tryReleases(ctx, &step.Campaign); mustWait || err != nil {
+			return leader.WaitBriefly, err
 		}
 		if step.Action == leader.Open {
 			return step.Action, c.t.openRound(ctx, &step.Campaign, step.Round)
@@ -199,6 +208,9 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 			"given_up", event.(state.GivenUp).Indices)
 	default: // Wait or WaitBriefly
 		current := step.Campaign.State
+		if current == state.Running && leader.IsReleaseTrial(&step.Campaign) {
+			return step.Action, c.closeAbandonedTrial(ctx, &step.Campaign)
+		}
 		hasEnded := current == state.Done || current == state.DoneShort || current == state.Closed
 		if hasEnded {
 			clear(c.audits) // an audit keeps the records that it attacks in memory

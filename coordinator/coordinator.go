@@ -106,6 +106,8 @@ type Options struct {
 	Observations Observations
 	// Assets is needed only for spaces that draw assets.
 	Assets AssetSamples
+	// Generators may be nil: then the versions of a generator are not compared. Packs is required with it.
+	Generators GeneratorSamples
 	// ModelFinder may be nil: then a campaign is judged by all versions of its model lines.
 	ModelFinder ModelFinder
 	Logger      *slog.Logger
@@ -151,6 +153,8 @@ type Coordinator struct {
 	readyOnce sync.Once
 	// modelsCache caches the result of Models by campaign name.
 	modelsCache sync.Map
+	// releaseFindings caches the results of comparePairs.
+	releaseFindings sync.Map
 	// leaderChanged is closed and replaced when the leader changes.
 	leaderChanged chan struct{}
 }

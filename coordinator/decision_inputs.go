@@ -36,6 +36,12 @@ func (t *term) decisionInputs(
 	d.Open.Build = t.options.Build
 	d.Open.Architecture = runtime.GOARCH
 
+	d.Budget.Releases, err = t.coordinator.compareReleases(ctx, campaign, d.Query)
+	if err != nil {
+		return nil, nil, err
+	}
+	d.Query.Releases = d.Budget.Releases
+
 	evidence, err := t.readEvidence(ctx, d)
 	if err != nil {
 		return nil, nil, err

@@ -280,7 +280,7 @@ func (x *inspection) choose(ctx context.Context, first, last int, limit uint64) 
 		}
 		if take(committed.Row.Name) {
 			chosen.names = append(chosen.names, committed.Row.Name)
-			samples = append(samples, x.storedSample(ctx, committed.Row.Digest, committed.Address))
+			samples = append(samples, x.c.storedSample(ctx, committed.Row.Digest, committed.Address))
 		}
 	}
 	chosen.set = description.Listed(samples)
@@ -288,9 +288,9 @@ func (x *inspection) choose(ctx context.Context, first, last int, limit uint64) 
 }
 
 // storedSample returns a sample that is read from its pack on demand.
-func (x *inspection) storedSample(ctx context.Context, digest loop.Digest, at loop.Address) description.Sample {
+func (c *Coordinator) storedSample(ctx context.Context, digest loop.Digest, at loop.Address) description.Sample {
 	return description.Sample{Digest: digest, Read: func() ([]loop.Member, error) {
-		stored, err := x.c.options.Packs.ReadRange(ctx, at.Key, at.Offset, at.Length)
+		stored, err := c.options.Packs.ReadRange(ctx, at.Key, at.Offset, at.Length)
 		if err != nil {
 			return nil, err
 		}

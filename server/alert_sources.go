@@ -21,6 +21,7 @@ func alertSources(s *route.Server, inspector *description.Inspector, o *Options)
 		alerts.Models(s.History, s.Queries.Query),
 		alerts.Loops(),
 		alerts.Nights(),
+		alerts.Releases(s.Coordinator.Releases),
 		spaces.DriftAlerts(s),
 		images.Source(inspector.Measure, measuresFile),
 	}

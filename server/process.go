@@ -211,6 +211,7 @@ func (p *process) serve(
 		Observations:   view,
 		ModelFinder:    view,
 		Assets:         view,
+		Generators:     view,
 		Logger:         o.Logger,
 		Build:          buildinfo.Version(),
 		Auditor:        stage,

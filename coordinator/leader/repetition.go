@@ -49,6 +49,10 @@ func (rounds Repetition) Decide(s *loop.Space, p *decide.Policy, b space.Budget,
 	}
 
 	last := rounds[len(rounds)-1]
+	if c.Name == ReleaseTrialName(last.Campaign, c.PinnedGenerator()) {
+		return trialRound(last, p.Version, &b), nil
+	}
+
 	r := loop.Round{
 		Campaign:      b.Campaign,
 		Number:        b.Number,

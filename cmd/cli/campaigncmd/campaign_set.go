@@ -19,10 +19,11 @@ import (
 func setCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "set",
-		Usage:     "change a running campaign's keep_rounds, follow_deployment or weights",
+		Usage:     "change a running campaign's keep_rounds, follow_deployment, weights or trust",
 		ArgsUsage: "NAME KEY=VALUE...",
 		Description: `The keys apply from the next round on. With keep_rounds, the samples of older rounds expire, and
-garbage collection deletes them for good; keep_rounds=all lets no further round expire.
+garbage collection deletes them for good; keep_rounds=all lets no further round expire. trust=NAME@VERSION
+accepts the changes in a version of the generator, so that all outcomes on its samples steer.
 
 Example:
    hone campaign set nightly keep_rounds=90 follow_deployment=true weights=present`,
@@ -64,8 +65,14 @@ func setKey(request *api.SetKeys, assignment string) error {
 			return usage.Errorf("%q: weights is round or present", assignment)
 		}
 		request.Weights = value
+	case "trust":
+		if !strings.Contains(value, "@") {
+			return usage.Errorf("%q: trust is a generator's NAME@VERSION", assignment)
+		}
+		request.Trust = value
 	default:
-		return usage.Errorf("%q cannot be set; write keep_rounds=N, follow_deployment=true or weights=present", assignment)
+		return usage.Errorf("%q cannot be set; write keep_rounds=N, follow_deployment=true, weights=present or trust=NAME@VERSION",
+			assignment)
 	}
 	return nil
 }

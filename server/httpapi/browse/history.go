@@ -287,7 +287,7 @@ func alertsOf(l *history.Line, all []state.Alert) []api.Alert {
 	campaigns := lists.Set(lists.Map(l.Campaigns, func(c state.Campaign) string { return c.Campaign.Name }))
 	out := []api.Alert{}
 	for _, a := range all {
-		isOfCampaign := a.Rule == api.RuleGenerator || a.Rule == api.RuleEnded
+		isOfCampaign := a.Rule == api.RuleGenerator || a.Rule == api.RuleRelease || a.Rule == api.RuleEnded
 		isOfSpace := a.ModelLine == "" && !isOfCampaign
 		concernsLine := a.ModelLine == l.Name || isOfSpace || (isOfCampaign && campaigns[a.Campaign])
 		if a.Space != l.Space.Name || !concernsLine {

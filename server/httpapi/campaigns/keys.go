@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -23,7 +25,7 @@ const weightsByRound = "round"
 func (c *routes) registerKeys(to huma.API) {
 	route.Add(to, c, c.setKeys,
 		route.Post("/v1/campaigns/{name}/keys", "set-campaign-keys",
-			"Set a campaign's keep_rounds, follow_deployment or weights", "Campaigns", api.RoleTuner),
+			"Set a campaign's keep_rounds, follow_deployment, weights or trust", "Campaigns", api.RoleTuner),
 		"Applies from the next round on. Samples that have expired do not return.")
 }
 
@@ -35,10 +37,16 @@ func (c *routes) setKeys(ctx context.Context, in *campaignRequest[api.SetKeys]) 
 		}
 
 		current := campaign.Campaign
+		generator, release, _ := strings.Cut(in.Body.Trust, "@")
+		if in.Body.Trust != "" && (generator != current.Generator || release == "") {
+			return state.Command{}, nil, invalid.Errorf("trust", "%q is no version of the campaign's generator", in.Body.Trust).
+				WithRemedy("write %s@VERSION", current.Generator)
+		}
+
 		command := &state.ChangeKeys{
 			Campaign: in.Name,
 			Version:  version,
-			Keys:     changedKeys(state.KeysOf(current), &in.Body),
+			Keys:     changedKeys(s.NextKeys(in.Name), &in.Body),
 			Author:   in.Body.Author,
 			Reason:   in.Body.Reason,
 		}
@@ -62,6 +70,7 @@ func (c *routes) setKeys(ctx context.Context, in *campaignRequest[api.SetKeys]) 
 func changedKeys(keys state.Keys, request *api.SetKeys) state.Keys {
 	keys.KeepRounds = *cmp.Or(request.KeepRounds, &keys.KeepRounds)
 	keys.FollowDeployment = *cmp.Or(request.FollowDeployment, &keys.FollowDeployment)
+	keys.Trusted = cmp.Or(request.Trust, keys.Trusted)
 	keys.Weights = cmp.Or(request.Weights, keys.Weights)
 	if keys.Weights == weightsByRound {
 		keys.Weights = ""
@@ -110,8 +119,8 @@ func describeKeys(keys state.Keys) string {
 	if keys.KeepRounds > 0 {
 		keep = strconv.Itoa(keys.KeepRounds)
 	}
-	return fmt.Sprintf("keep_rounds=%s, follow_deployment=%t, weights=%s",
-		keep, keys.FollowDeployment, cmp.Or(keys.Weights, weightsByRound))
+	return fmt.Sprintf("keep_rounds=%s, follow_deployment=%t, weights=%s%s",
+		keep, keys.FollowDeployment, cmp.Or(keys.Weights, weightsByRound), humanize.Optional(", trust=%s", keys.Trusted))
 }
 
 // omitsRounds reports whether a round's dataset lacks earlier rounds because of keep_rounds.
