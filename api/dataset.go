@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -217,8 +216,12 @@ type Wanted struct {
 
 // Withdraw is the body of POST /v1/samples/withdraw.
 type Withdraw struct {
-	Digests []loop.Digest `json:"digests" minItems:"1" maxItems:"512"`
+	Digests []loop.Digest `json:"digests,omitempty" minItems:"1" maxItems:"512"`
 	Only    []string      `json:"only,omitempty" maxItems:"512" example:"loop/r3-t0-i17-a0" doc:"Of the samples with these digests, withdraw only those with these names, or of these campaigns. Default: all"`
+
+	Generator string `json:"generator,omitempty" doc:"In place of digests, a generator's NAME@VERSION: up to 4,096 of its samples"`
+	Through   uint64 `json:"through,omitempty" doc:"With generator: the value from the first response, which spares the replacements"`
+
 	// Steer says who withdraws the samples, and why.
 	Steer
 }
@@ -230,6 +233,9 @@ type Withdrawn struct {
 	Names    []string `json:"names,omitempty" example:"loop/r3-t0-i17-a0" doc:"The names of the first 20 withdrawn samples"`
 
 	NotReplaced string `json:"not_replaced,omitempty" example:"campaign loop is closed" doc:"Why nothing replaces one or more of the withdrawn samples that were generated"`
+
+	Through      uint64 `json:"through,omitempty" doc:"With generator: repeat the request with this value until samples is 0"`
+	StillOffered bool   `json:"still_offered,omitempty" doc:"With generator: whether a worker still has that version"`
 }
 
 // WithdrawUnits is the request of POST /v1/workers/{name}/withdraw.
@@ -288,10 +294,11 @@ func (c *Client) ImportDataset(ctx context.Context, name string, i Import) (Impo
 func (c *Client) Withdraw(ctx context.Context, w Withdraw) (all Withdrawn, _ error) {
 	const maxDigests, maxNames = 512, 20
 	all.Versions = []string{}
-	for digests := range slices.Chunk(w.Digests, maxDigests) {
-		request := w
-		request.Digests = digests
-		part, err := postJSON[Withdrawn](ctx, c, v1Path("samples", "withdraw"), request)
+	remaining := w.Digests
+	for hasMore := len(remaining) > 0 || w.Generator != ""; hasMore; {
+		w.Digests = lists.Head(remaining, maxDigests)
+		remaining = remaining[len(w.Digests):]
+		part, err := postJSON[Withdrawn](ctx, c, v1Path("samples", "withdraw"), w)
 		if err != nil && all.Samples > 0 {
 			err = fmt.Errorf("after %d samples were withdrawn: %w", all.Samples, err)
 		}
@@ -302,9 +309,13 @@ func (c *Client) Withdraw(ctx context.Context, w Withdraw) (all Withdrawn, _ err
 		all.Samples += part.Samples
 		all.Names = lists.Head(append(all.Names, part.Names...), maxNames)
 		all.NotReplaced = cmp.Or(all.NotReplaced, part.NotReplaced)
+		all.StillOffered = part.StillOffered
 		for _, version := range part.Versions {
 			all.Versions = lists.AppendUnique(all.Versions, version)
 		}
+
+		w.Through = part.Through
+		hasMore = len(remaining) > 0 || (w.Generator != "" && part.Samples > 0)
 	}
 	return all, nil
 }

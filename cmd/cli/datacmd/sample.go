@@ -45,8 +45,9 @@ Example:
 			{
 				Name:      "withdraw",
 				Usage:     "withdraw bad samples",
-				ArgsUsage: "DIGEST...",
+				ArgsUsage: "[DIGEST...]",
 				Flags: append(cmdutil.AuditFlags(),
+					flags.String("generator", "withdraw all samples of the generator `NAME@VERSION`, in place of digests"),
 					flags.Strings("only",
 						"among samples with identical content, withdraw only the sample or campaign with this `NAME`, as hone sample why prints it; repeatable")),
 				Description: `A digest selects every sample with that content. Their campaign generates replacements, unless it is closed;
@@ -54,11 +55,15 @@ imported samples get none. A dataset's name without a version leaves the samples
 keep their data and get an advisory. The replacements are
 published in NAME.revised and in later rounds.
 
-Example:
+--generator applies to all campaigns that you may change, or to those that --only names. First stop the
+workers with that version, or they make the replacements.
+
+Examples:
+   hone sample withdraw --generator parts@2 --reason "labels are swapped in low light"
    hone sample withdraw sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --reason "the label is mirrored"`,
 				Action: func(ctx context.Context, cmd *cli.Command) error {
-					if cmd.NArg() == 0 {
-						return usage.Errorf("at least one sample digest is required")
+					if cmd.NArg() == 0 && cmd.String("generator") == "" {
+						return usage.Errorf("at least one sample digest is required, or --generator")
 					}
 
 					digests, err := cmdutil.ParseDigests(cmd)
@@ -70,6 +75,8 @@ Example:
 						Digests: digests,
 						Steer:   cmdutil.AuditInfo(cmd),
 						Only:    cmd.StringSlice("only"),
+
+						Generator: cmd.String("generator"),
 					}
 					out, err := cmdutil.NewClient(cmd).Withdraw(ctx, request)
 					return cmdutil.ShowResult(cmd, out, err, func(w io.Writer, out *api.Withdrawn) {
@@ -85,7 +92,11 @@ Example:
 						if out.NotReplaced != "" {
 							fmt.Fprintln(w, "Not replaced:", humanize.Printable(out.NotReplaced))
 						}
-						if out.Samples > len(request.Digests) {
+						if out.StillOffered {
+							cmdutil.Paragraph(w, "", "Warning: a worker still has "+request.Generator+
+								", and may make the replacements. Stop that worker, and repeat this command.")
+						}
+						if request.Generator == "" && out.Samples > len(request.Digests) {
 							cmdutil.Paragraph(w, "",
 								"Several samples had the same bytes (--only selects among them): "+
 									humanize.List(out.Names))

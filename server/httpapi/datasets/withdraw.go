@@ -1,13 +1,17 @@
 package datasets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"hone/api"
+	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
@@ -21,9 +25,73 @@ type withdrawRequest struct {
 // withdraw revokes samples at a user's request (C13). A sample that was already revoked and replaced is no longer
 // found.
 func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (api.Withdrawn, error) {
+	if (in.Body.Generator == "") == (len(in.Body.Digests) == 0) {
+		return api.Withdrawn{}, invalid.Errorf("digests", "name either digests or a generator")
+	}
+	if in.Body.Generator != "" {
+		return c.withdrawVersion(ctx, &in.Body)
+	}
 	return c.revoke(ctx, in.Body.Steer, func(command *state.Revoke) error {
 		return c.addSamplesToRevoke(ctx, &in.Body, command)
 	})
+}
+
+// withdrawVersion revokes one batch of the samples of a generator's version.
+func (c *routes) withdrawVersion(ctx context.Context, request *api.Withdraw) (api.Withdrawn, error) {
+	campaigns, err := c.campaignsToWithdrawFrom(ctx, request)
+	if err != nil {
+		return api.Withdrawn{}, err
+	}
+
+	through := cmp.Or(request.Through, c.Node.Sequence())
+	out, err := c.revoke(ctx, request.Steer, func(command *state.Revoke) error {
+		samples, err := c.Coordinator.SamplesOfGenerator(ctx, request.Generator, campaigns, through)
+		for i := range samples {
+			command.Samples = append(command.Samples, state.NewRevokedSample(&samples[i]))
+			command.Digests = append(command.Digests, samples[i].Digest)
+		}
+		return err
+	})
+	if err == nil && out.Samples == 0 && request.Through == 0 {
+		err = loop.NotFound("generator", "no campaign that you may change has samples of %s", request.Generator)
+	}
+
+	out.Versions = append([]string{}, out.Versions...)
+	out.Through = through
+	out.StillOffered = c.Coordinator.IsOffered(request.Generator)
+	return out, err
+}
+
+// campaignsToWithdrawFrom returns the campaigns that a request names, or else all that the caller may change. It omits
+// the trials of releases: their samples may have the digests of the earlier version's, whose outcomes must still count.
+func (c *routes) campaignsToWithdrawFrom(ctx context.Context, request *api.Withdraw) (names []string, _ error) {
+	generator, version, _ := strings.Cut(request.Generator, "@")
+	if version == "" {
+		return nil, invalid.Errorf("generator", "%q has no version", request.Generator).
+			WithRemedy("write NAME@VERSION, as hone dataset show prints it")
+	}
+
+	c.View(ctx, func(s *state.State) {
+		for _, campaign := range s.Campaigns() {
+			if campaign.Campaign.Generator == generator && !leader.IsReleaseTrial(&campaign) {
+				names = append(names, campaign.Campaign.Name)
+			}
+		}
+	})
+
+	requireOwner := func(name string) error { return route.AccessOf(ctx).RequireOwner(ctx, route.Dataset, name, "") }
+	if len(request.Only) == 0 {
+		return lists.Filter(names, func(name string) bool { return requireOwner(name) == nil }), nil
+	}
+	for _, name := range request.Only {
+		if !slices.Contains(names, name) {
+			return nil, loop.NotFound("only", "%q is no campaign with the generator %s", name, generator)
+		}
+		if err := requireOwner(name); err != nil {
+			return nil, err
+		}
+	}
+	return request.Only, nil
 }
 
 type withdrawUnitsRequest struct {
