@@ -72,6 +72,11 @@ class Server:
         arguments = ("--server", self.url, "--name", name, "--data", str(self.directory / name))
         self._workers.append(self._spawn("work", *arguments, *flags))
 
+    def stop_workers(self) -> None:
+        for process in self._workers:
+            process.terminate()
+            process.wait()
+
     def hone(self, *arguments: str) -> str:
         environment = {**os.environ, "HONE_SERVER": self.url}
         ran = subprocess.run([self.binary, *arguments], env=environment, cwd=ROOT, capture_output=True, check=False)

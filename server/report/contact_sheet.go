@@ -29,6 +29,8 @@ import (
 type ContactSheet struct {
 	Title, Subtitle string
 	Samples         []Contact
+	// InPairs keeps each two samples side by side on the HTML page.
+	InPairs bool
 }
 
 // Contact is one sample of a sheet.

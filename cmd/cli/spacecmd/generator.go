@@ -45,12 +45,24 @@ A script with the placeholder {dir} or {scenarios} needs no protocol, and is che
 Flags after CMD are parsed by hone, unless CMD is a single quoted argument or follows --.
 In a project, omit CMD to check the generator of hone.yaml, with its edits and its space.
 
+With --against, both programs then make the same scenarios and seeds, and the check compares their labels,
+pixels, rejections and cost by slice. It fails if labels have changed, or a level no longer shows.
+
 Examples:
+   hone generator check --space space.yaml --against "python3 old.py" --to pairs.html "python3 new.py"
    hone generator check --space space.yaml "python3 generator.py --size 64"
    hone generator check --builtin shapes`,
 			Flags: append(checkFlags(),
+				flags.String("against", "compare the samples with those of an earlier version, which the command `CMD` runs"),
+				flags.String("to", "with --against, write a page with the pairs that differ most to `FILE`"),
 				flags.String("builtin", "check the built-in generator `NAME`: "+shapes.GeneratorName)),
 			Action: func(ctx context.Context, cmd *cli.Command) error {
+				if cmd.IsSet("against") && cmd.IsSet("builtin") {
+					return usage.Errorf("--against compares two commands, and --builtin is none")
+				}
+				if cmd.IsSet("to") && !cmd.IsSet("against") {
+					return usage.Errorf("--to needs --against")
+				}
 				command, err := commandToCheck(cmd)
 				if err != nil {
 					return err
@@ -78,6 +90,13 @@ Examples:
 					return err
 				}
 
+				if cmd.IsSet("against") && program.Complete(findings) {
+					differences, err := compareVersions(ctx, cmd, options, space)
+					if err != nil {
+						return err
+					}
+					findings = append(findings, differences...)
+				}
 				return showFindings(cmd, findings)
 			},
 		}},
