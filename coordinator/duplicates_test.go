@@ -120,7 +120,7 @@ func TestCollapsedGeneratorPausesTheCampaign(t *testing.T) {
 			}
 			c := w.Show("c")
 			if c.State != api.CampaignPaused || !c.Steered.Halt || c.Committed != 4 || c.Abandoned != 0 ||
-				!strings.Contains(c.Waiting, "gate duplicates rejected 96 of the 100 train samples of round 1 (r1-t0-i4-a") || !strings.Contains(c.Waiting, "use each sample's seed") {
+				!strings.Contains(c.Waiting, "96 of the 100 train samples of round 1 are copies (r1-t0-i4-a") || !strings.Contains(c.Waiting, "use each sample's seed") {
 				t.Fatalf("%+v", c)
 			}
 			w.Refused(404, "", "GET", "/v1/datasets/c/1", "")

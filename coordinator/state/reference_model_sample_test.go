@@ -120,6 +120,10 @@ func (m *referenceModel) commitRejected(d Delivered, part *modelPart, status *lo
 		countJudgement(status, judgement)
 		if judgement == JudgedFresh {
 			status.Rejected++
+			isAcceptedLater := func(offset int) bool { return offset > int(rejected.Offset) }
+			if !slices.ContainsFunc(slices.Collect(d.Accepted.All()), isAcceptedLater) {
+				status.RejectedAtEnd++
+			}
 			k := m.component(campaign, name)
 			k.rejected++
 			m.reject(m.campaigns[campaign], k.index(name.Index), d.Doubted)

@@ -161,6 +161,7 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 		w.Campaign(coordinatortest.ThreeRounds)
 		w.Must("POST", "/v1/budgets", `{"limit_micros":1000000,"currency":"USD","per":"month"}`)
 		w.Must("POST", "/v1/webhooks/chat", `{"url":"http://127.0.0.1:1/","secret":"whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="}`)
+		w.Join("ann")
 
 		scraped := w.Must("GET", "/metrics", "")
 		for _, m := range regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)$`).FindAllStringSubmatch(scraped, -1) {

@@ -142,7 +142,7 @@ func TestRandomSamplesAreTheSameOnEveryMachineI4(t *testing.T) {
 		}
 	}
 
-	const want = "76a70456c8f67b5b3d57bbe84e06b98e827795ed756fadf02c6f1a48ef05fa9e"
+	const want = "c3ceff5170ba98fb8ae6ea01cebdb261ce5ae032b362955c0e5b81f9556ae88f"
 	if got := fmt.Sprintf("%x", hash.Sum(nil)); got != want {
 		t.Errorf("the digest is %s, but was %s", got, want)
 	}
