@@ -183,6 +183,7 @@ func (h *history) apply(c *state.Command) {
 			h.merged[c.Compact.Part.Key] = true
 		}
 	case c.Account != nil:
+	case c.Deduplicate != nil && len(c.Deduplicate.Samples) == 0: // these tests' generators make no copies
 	case c.HoldWorker != nil && c.HoldWorker.Gate != "":
 		if !strings.HasPrefix(c.HoldWorker.Worker, "harsh") {
 			h.t.Errorf("a sound gate machine is held: %+v (C29)", c.HoldWorker)

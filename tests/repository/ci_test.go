@@ -32,6 +32,8 @@ func inRepository(t *testing.T, script string) (string, error) {
 		t.Fatal(err)
 	}
 
+	os.RemoveAll(filepath.Join(dir, ".ci", "logs")) // of a stage that has failed in this checkout
+
 	shell := exec.CommandContext(t.Context(), "bash", "-ec", releasedRepository+script)
 	shell.Dir = dir
 
