@@ -228,6 +228,10 @@ func listUnder(parameter, name string) string {
 // readImage returns the defects of an image, or nil if the image is whole but needs Python: it is too large, or of a
 // variant that its header does not show.
 func readImage(s *Sample, m loop.Member) *mediareader.Reading {
+	if isOnlyGate := s.judge == nil || len(s.judge.gates) == 1; isOnlyGate && isClearJPEG(m.Bytes) {
+		return &mediareader.Reading{}
+	}
+
 	img, err := s.Picture(m.Ext)
 	if err != nil && cmp.Or(imagefile.Damage(m.Bytes), imagefile.Verify(m.Bytes)) == nil {
 		return nil
@@ -247,6 +251,16 @@ func readImage(s *Sample, m loop.Member) *mediareader.Reading {
 		return &mediareader.Reading{}
 	}
 	return &mediareader.Reading{Findings: []mediareader.Finding{{Kind: mediareader.Blank, Text: "is blank"}}}
+}
+
+// isClearJPEG reports whether a file is a whole JPEG that is far from blank. That takes half the time of decoding it, but
+// leaves no pixels for other gates.
+func isClearJPEG(content []byte) bool {
+	if !bytes.HasPrefix(content, []byte("\xff\xd8")) {
+		return false
+	}
+	preview, err := imagefile.Glance(content, loop.MaxPixels)
+	return err == nil && !isFlat(preview, 8*blankLevels)
 }
 
 // content returns a sample's own files, without those that are named like their annotations.

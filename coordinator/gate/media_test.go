@@ -2,6 +2,7 @@ package gate
 
 import (
 	"encoding/binary"
+	"image/jpeg"
 	"math"
 	"strings"
 	"testing"
@@ -25,6 +26,12 @@ func TestMediaRejectsBrokenFilesOfEveryKnownFormat(t *testing.T) {
 	dithered := string(encode(t, gray(16, func(x, _ int) float64 { return float64(x%2) / 255 })))
 	dot := string(encode(t, gray(16, func(x, y int) float64 { return float64(1 - min(1, x+y)) })))
 	tone := sound(0, 1, 0, -1)
+	asJPEG := func(brightness func(x, y int) float64) string {
+		var file strings.Builder
+		jpeg.Encode(&file, gray(64, brightness), nil)
+		return file.String()
+	}
+	rampJPEG := asJPEG(func(x, _ int) float64 { return float64(x) / 64 })
 
 	for name, c := range map[string]struct {
 		gate  mediaGate
@@ -34,6 +41,10 @@ func TestMediaRejectsBrokenFilesOfEveryKnownFormat(t *testing.T) {
 	}{
 		"a black image":               {files: []string{"image.png", black}, reason: `{media: {may_be_blank: ["image.png"]}}`},
 		"a dithered black image":      {files: []string{"image.png", dithered}, reason: "image.png is blank"},
+		"a JPEG":                      {files: []string{"image.jpg", rampJPEG}},
+		"a JPEG with fine stripes":    {files: []string{"image.jpg", asJPEG(func(x, _ int) float64 { return float64(x % 2) })}},
+		"a black JPEG":                {files: []string{"image.jpg", asJPEG(flat(0))}, reason: "image.jpg is blank"},
+		"a JPEG without its end":      {files: []string{"image.jpg", rampJPEG[:len(rampJPEG)-40]}, reason: "image.jpg is truncated"},
 		"one bright pixel":            {files: []string{"image.png", dot}},
 		"an allowed background":       {gate: mediaGate{MayBeBlank: []string{"image.*"}}, files: []string{"image.png", black, "mask.png", black}},
 		"an empty mask":               {files: []string{"image.png", ramp, "mask.png", black}},
