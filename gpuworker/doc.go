@@ -72,6 +72,9 @@
 // Credits are not tied to a generator, so the worker parks one unit per slot for a generator in backoff and
 // returns any further ones.
 //
+// If a unit is only interrupted, by a shutdown or by the end of its generator's process, the agent first delivers its
+// finished samples as a smaller unit.
+//
 // If a generator finds that its earlier units may be wrong, as after a failed audit of warm calls, the agent has the
 // server withdraw their samples, and returns the current unit (C45).
 //

@@ -5,7 +5,8 @@
 // or this process dies, even by kill -9. On Linux, so are the descendants that have left the group. Program output is
 // untrusted: line length is bounded, files are read only from the unit's directory and only after a size check,
 // and a protocol violation kills the process and fails the current unit, never the worker. Non-protocol output
-// goes to the log. A failed program is restarted with exponential backoff. Programs that share a [Room] are
+// goes to the log. A failed program is restarted with exponential backoff, and a generator's new process continues the
+// unit. Raw pixels are encoded here, on all cores. Programs that share a [Room] are
 // loaded and evicted as its memory allows. [CheckGenerator] and [CheckGate] test a program's conformance before
 // it is used.
 //
