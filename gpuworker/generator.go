@@ -63,8 +63,9 @@ type Work struct {
 	// with a withdrawn asset are left out, and so are those that are reused from another campaign.
 	Samples []Sample
 
-	// The agent's callbacks behind Begin, Take, Took, Fail, Use and Wait. Each may be nil.
+	// The agent's callbacks behind Begin, Pause, Take, Took, Fail, Use and Wait. Each may be nil.
 	onBegin       func(loading time.Duration)
+	onPause       func()
 	onAccepted    func()
 	onWorkTime    func(time.Duration)
 	onFail        func(index uint64, cause error) error
@@ -130,6 +131,14 @@ func (w *Work) Take() {
 func (w *Work) Begin(loading time.Duration) {
 	if w.onBegin != nil {
 		w.onBegin(loading)
+	}
+}
+
+// Pause says that the unit waits for a process to start, until the next [Work.Begin]. The unit's timeout does not run
+// meanwhile.
+func (w *Work) Pause() {
+	if w.onPause != nil {
+		w.onPause()
 	}
 }
 

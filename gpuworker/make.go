@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hone/gpuworker/program/decline"
@@ -52,7 +53,7 @@ func (a *Agent) runSlot() {
 // serve makes a unit, and returns when the next one may begin. Spooling and delivery run in the background, so
 // that no generator waits for the disk or the server.
 func (a *Agent) serve(t task) {
-	timer := &unitTimer{began: time.Now()}
+	timer := &unitTimer{began: time.Now(), onChange: a.lockAndAccountTime}
 	d, err := a.makeUnit(t, timer)
 	if err != nil {
 		a.mu.Lock()
@@ -223,6 +224,9 @@ type unitTimer struct {
 	loading  time.Duration
 	timeout  time.Duration
 	timer    *time.Timer
+	// isSuspended is set from suspend until begin. Both then call onChange, without the lock.
+	isSuspended atomic.Bool
+	onChange    func()
 }
 
 // report records the working time that the generator reports. Zero is stored as 1 ns, to differ from no report.
@@ -239,10 +243,17 @@ func (s *unitTimer) setTimeout(timeout time.Duration, onTimeout func()) {
 }
 
 // suspend stops the timeout while the unit is queued; begin restarts it.
-func (s *unitTimer) suspend() { s.timer.Stop() }
+func (s *unitTimer) suspend() {
+	s.timer.Stop()
+	s.isSuspended.Store(true)
+	s.onChange()
+}
 
 // begin restarts the unit's clock and timeout, and adds to its load time.
 func (s *unitTimer) begin(loading time.Duration) {
+	s.isSuspended.Store(false)
+	s.onChange()
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.began = time.Now()
@@ -300,6 +311,7 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 	a.awaitEarlierVerdict(ctx, t.unit)
 
 	work.onBegin = timer.begin
+	work.onPause = timer.suspend
 	work.onWorkTime = timer.report
 	work.onAccepted = func() { a.markTaken(t.unit) }
 	work.onUsage = func(used loop.Usage) { a.addUsage(t.unit, timer, used) }

@@ -44,7 +44,7 @@ func TestUnitWithMixedSettingsIsMadeInParts(t *testing.T) {
 		}
 
 		rules := loop.SettingsRules{{Slice: loop.Slice{{Level: 1}}, Settings: loop.Settings{"fidelity": "final"}}, {Split: "evaluation", Settings: loop.Settings{"size": "384"}}}
-		g, spent := &renderer{}, &unitTimer{began: time.Now()}
+		g, spent := &renderer{}, &unitTimer{began: time.Now(), onChange: func() {}}
 		spent.setTimeout(30*time.Second, func() { t.Error("the time in the queue counts towards the timeout") })
 		spent.suspend()
 		if err := makeParts(t.Context(), g, bySettings(&w, rules), nil, spent, nil); err != nil {

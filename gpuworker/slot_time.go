@@ -39,7 +39,10 @@ func (a *Agent) accountTime() {
 
 	var count [spooling + 1]int
 	for _, j := range a.busy {
-		if j.phase != waiting || j.draft != nil { // a generator has the unit, but no process for it yet
+		switch {
+		case j.timer != nil && j.timer.isSuspended.Load() && j.phase != spooling: // it waits for a process
+			count[waiting]++
+		case j.phase != waiting:
 			count[j.phase]++
 		}
 	}
@@ -51,6 +54,12 @@ func (a *Agent) accountTime() {
 	if a.hasBackpressure(count[spooling]) {
 		c.slots.Work, c.slots.Uploads = 0, idle
 	}
+}
+
+func (a *Agent) lockAndAccountTime() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.accountTime()
 }
 
 // reportTime keeps the hub informed of the slots' time.

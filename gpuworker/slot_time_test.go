@@ -15,12 +15,13 @@ func TestEverySecondOfASlotHasOneState(t *testing.T) {
 			a.accountTime()
 			time.Sleep(seconds * time.Second)
 		}
-		j := &job{draft: new(draft)}
+		j := &job{phase: making, timer: new(unitTimer)}
+		j.timer.isSuspended.Store(true)
 
 		spend(1)
 		a.busy[loop.Unit{}] = j
 		spend(2)
-		j.phase = making
+		j.timer.isSuspended.Store(false)
 		spend(10)
 		a.accountTime()
 		a.clock.encoding = 3

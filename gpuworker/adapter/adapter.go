@@ -33,6 +33,7 @@ func UnitOf(work gpuworker.Work) program.Unit {
 		IsRetry:      work.Unit.Attempt > 0,
 		Taken:        work.Take,
 		Begun:        work.Begin,
+		Paused:       work.Pause,
 		Took:         work.Took,
 		Failed:       work.Fail,
 		Used:         work.Use,

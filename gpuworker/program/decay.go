@@ -11,7 +11,7 @@ import (
 // they accepted its earlier ones. A model whose state has become NaN does that.
 //
 // A run of scenarios that always fail looks the same, and a new process does not help there. So these restarts have a
-// budget of time.
+// budget of time, until the retries in a young process show that they help.
 
 const (
 	// minDecayed is the least number of consecutive rejections that counts as decay.
@@ -38,6 +38,10 @@ type decayWatch struct {
 	// lifetime is how many samples the last decayed process made before it decayed. The next owed retries are made by
 	// younger processes, so that the samples do not use up their attempts.
 	lifetime, owed int
+	// trial is one of those retries, with trialSamples samples. Its verdicts set restartsHelp.
+	trial        string
+	trialSamples int
+	restartsHelp bool
 }
 
 // madeRequest is a request that a process has answered.
@@ -77,6 +81,14 @@ func (g *Generator) Judged(unit string, rejected, rejectedAtEnd int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
+	if unit == w.trial {
+		w.trial = ""
+		w.restartsHelp = 2*rejected < w.trialSamples
+		if !w.restartsHelp {
+			w.owed = 0
+		}
+	}
+
 	i := slices.IndexFunc(w.awaited, func(r madeRequest) bool { return r.unit == unit })
 	if i < 0 {
 		return
@@ -96,18 +108,28 @@ func (g *Generator) Judged(unit string, rejected, rejectedAtEnd int) {
 	switch {
 	case v.hasDecayed:
 		w.owed += rejectedAtEnd
-	case v.isImprobable() && g.spendRestart():
+	case !v.isImprobable():
+	case g.spendRestart():
 		v.hasDecayed = true
-		w.lifetime = v.judged - v.streak
+		if lifetime := v.judged - v.streak; w.lifetime == 0 || !w.restartsHelp || lifetime < w.lifetime {
+			w.lifetime = lifetime
+		}
 		w.owed += v.streak
 		g.pool.retire(r.process)
 		g.pool.o.Logger.Warn("a new process replaces one whose latest samples were all rejected",
-			"pid", r.process.program.ID, "rejected", v.streak, "after", w.lifetime)
+			"pid", r.process.program.ID, "rejected", v.streak, "after", v.judged-v.streak)
+	case v.streak == rejectedAtEnd: // once for each streak
+		g.pool.o.Logger.Warn("a process's latest samples were all rejected, but it is kept: restarts have not helped",
+			"pid", r.process.program.ID, "rejected", v.streak)
 	}
 }
 
 // spendRestart takes one restart from the budget, and reports false if none is left. The caller holds the watch's lock.
 func (g *Generator) spendRestart() bool {
+	if g.decay.restartsHelp {
+		return true
+	}
+
 	g.pool.mu.Lock()
 	loadTime := g.pool.loadTime
 	g.pool.mu.Unlock()
@@ -131,6 +153,10 @@ func (g *Generator) lifetimeFor(u *Unit, samples int) int {
 	isShorter := declared == 0 || w.lifetime < declared
 	if !u.IsRetry || w.owed <= 0 || !isShorter || !g.spendRestart() {
 		return declared
+	}
+	if len(u.Samples) >= minDecayed && !slices.ContainsFunc(w.awaited, func(r madeRequest) bool { return r.unit == w.trial }) {
+		w.trial = u.ID
+		w.trialSamples = len(u.Samples)
 	}
 	w.owed = max(0, w.owed-min(samples, w.lifetime))
 	return w.lifetime

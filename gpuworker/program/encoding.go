@@ -52,7 +52,7 @@ func (c *collector) encode(name, path string, pixels pngwrite.Pixels) ([]byte, e
 
 	if err := pixels.Validate(len(raw)); err != nil {
 		return nil, RuleFiles.violated("the pixels that the sample describes for "+name, err.Error()).
-			withRemedy("write the rows without a header or padding")
+			withRemedy("correct width, height, channels and bits, and write the rows without a header or padding")
 	}
 	return pixels.Encode(raw), nil
 }

@@ -56,6 +56,8 @@ type Unit struct {
 	// the startup time of that process, reported only with its first unit. It is called again for each further process
 	// that continues the unit.
 	Begun func(loading time.Duration)
+	// Paused, if set, is called when the unit waits for such a process.
+	Paused func()
 	// Took, if set, is called with the working time that the program reports for the unit. A program may batch
 	// samples of several units together.
 	Took func(time.Duration)

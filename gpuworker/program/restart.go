@@ -68,15 +68,19 @@ func (g *Generator) makeWithRestarts(ctx context.Context, u *Unit, emit emitFunc
 
 		unanswered, err := g.makePart(ctx, p, part, lifetime, emit)
 		p.rest = slices.Concat(unanswered, p.rest[len(part):])
-		p.alone = max(0, p.alone-1)
 		if stop, ok := errors.AsType[stopError](err); ok && g.mayContinue(ctx, u, err) {
 			err = g.continueAfter(stop, p, part, unanswered)
+		} else {
+			p.alone = max(0, p.alone-1)
 		}
 		if err != nil || len(p.rest) == 0 {
 			return err
 		}
 		if u.Waits != nil {
-			u.Waits("") // the unit's timeout must not include the next process's start
+			u.Waits("") // renews the lease
+		}
+		if u.Paused != nil {
+			u.Paused()
 		}
 	}
 }
@@ -160,15 +164,17 @@ func (g *Generator) continueAfter(stop stopError, p *progress, part, unanswered 
 	}
 
 	// A program may stop before it has sent the responses for earlier samples, or in a batch. The cause is therefore
-	// known only if the sample was alone. In a concurrent program, other units would wait for such a sample, so the
-	// suspects are those that remain after a request without any answer.
-	suspects := unanswered[:1]
-	isCertain := len(part) == 1
-	if g.Concurrency() > 0 {
-		suspects = unanswered
-		isCertain = len(unanswered) == len(part)
-	} else {
+	// known only if the sample was alone.
+	suspects := lists.Head(unanswered, max(1, g.Concurrency()))
+	isCertain := len(part) == 1 && (p.alone > 0 || g.Concurrency() == 0)
+	violation, _ := errors.AsType[*ProtocolViolation](stop)
+	switch {
+	case g.Concurrency() == 0:
 		p.alone = max(1, g.pool.description.Batch)
+	case violation.Rule == RuleTime: // the other samples have had the time to finish, and other units must not wait
+		isCertain = len(unanswered) == len(part)
+	case p.stops[suspects[0].Index] > 0: // running alone is slow, so they have first had another try together
+		p.alone = max(p.alone, len(suspects))
 	}
 
 	for _, s := range suspects {
@@ -182,7 +188,7 @@ func (g *Generator) continueAfter(stop stopError, p *progress, part, unanswered 
 			return stop
 		}
 
-		if err := p.unit.Failed(s.Index, &sampleError{reason: stopReason(stop), factors: g.factorsOf(p.unit, s.Index)}); err != nil {
+		if err := p.unit.Failed(s.Index, &sampleError{reason: stopReason(violation), factors: g.factorsOf(p.unit, s.Index)}); err != nil {
 			return err
 		}
 		p.rest = slices.DeleteFunc(p.rest, func(other Sample) bool { return other.Index == s.Index })
@@ -193,8 +199,6 @@ func (g *Generator) continueAfter(stop stopError, p *progress, part, unanswered 
 
 // stopReason is the error of a sample at which processes stop. It lacks the program's last words, so that equal reasons
 // are counted together.
-func stopReason(stop stopError) string {
-	violation, _ := errors.AsType[*ProtocolViolation](stop)
-	return fmt.Sprintf("the program stopped at this sample %d times: expected %s, got %s",
-		maxStops, violation.Expected, violation.Got)
+func stopReason(v *ProtocolViolation) string {
+	return fmt.Sprintf("the program stops at this sample: expected %s, got %s", v.Expected, v.Got)
 }

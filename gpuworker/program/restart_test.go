@@ -31,11 +31,15 @@ func fragile(fault string) {
 		json.Unmarshal(in.Bytes(), &q)
 		if q.Type == "describe" {
 			restartAfter := map[string]int{"declares a leak": 4}[fault]
-			fmt.Printf(`{"type":"description","protocol":1,"version":"1","restart_after":%d}`+"\n", restartAfter)
+			fmt.Printf(`{"type":"description","protocol":1,"version":"1","restart_after":%d,"concurrency":%d}`+"\n",
+				restartAfter, map[string]int{"crashes concurrently": 4}[fault])
 			continue
 		}
 
-		for _, s := range q.Samples {
+		for i, s := range q.Samples {
+			if fault == "crashes concurrently" && s.Index <= 5 && q.Samples[min(i+3, len(q.Samples)-1)].Index >= 5 {
+				os.Exit(139) // sample 5 is one of the four in progress
+			}
 			if fault == "leaks" && made == 4 {
 				os.Exit(137)
 			}
@@ -56,10 +60,10 @@ func fragile(fault string) {
 			name := fmt.Sprint(s.Index)
 			os.WriteFile(filepath.Join(q.Dir, name), fmt.Appendf(nil, "%08d", os.Getpid()), 0o600)
 			width := map[bool]int{false: 8, true: 7}[fault == "miscounts"]
-			fmt.Printf(`{"type":"sample","index":%s,"files":{"a.png":%q},`+
-				`"pixels":{"a.png":{"width":%d,"height":1,"channels":1,"bits":8}}}`+"\n", name, name, width)
+			fmt.Printf(`{"type":"sample","id":%q,"index":%s,"files":{"a.png":%q},`+
+				`"pixels":{"a.png":{"width":%d,"height":1,"channels":1,"bits":8}}}`+"\n", q.ID, name, name, width)
 		}
-		fmt.Printf(`{"type":"done","samples":%d}`+"\n", len(q.Samples))
+		fmt.Printf(`{"type":"done","id":%q,"samples":%d}`+"\n", q.ID, len(q.Samples))
 	}
 }
 
@@ -124,9 +128,10 @@ func TestAFailureCostsOnlyTheSampleThatCausedIt(t *testing.T) {
 		failed    []uint64
 		lifetimes []int
 	}{
-		"leaks":           {"0 1 2 3 4 5 6 7 8 9", nil, []int{4, 4, 2}},
-		"declares a leak": {"0 1 2 3 4 5 6 7 8 9", nil, []int{4, 4, 2}},
-		"hangs":           {"0 1 2 3 4 5 5 6 7 8 9", []uint64{5}, []int{5, 4}},
+		"leaks":                {"0 1 2 3 4 5 6 7 8 9", nil, []int{4, 4, 2}},
+		"declares a leak":      {"0 1 2 3 4 5 6 7 8 9", nil, []int{4, 4, 2}},
+		"crashes concurrently": {"0 1 2 3 4 6 7 8 9", []uint64{5}, []int{2, 3, 4}},
+		"hangs":                {"0 1 2 3 4 5 5 6 7 8 9", []uint64{5}, []int{5, 4}},
 	} {
 		t.Run(fault, func(t *testing.T) {
 			r := openFragile(t, fault)
@@ -195,5 +200,29 @@ func TestAProcessIsReplacedWhenItsSamplesBeginToBeRejected(t *testing.T) {
 				t.Errorf("samples by process: %v, want %v; errors %v, %v", got, c.want, firstErr, retryErr)
 			}
 		})
+	}
+}
+
+func TestRestartsExceedTheirBudgetOnlyIfTheyHelp(t *testing.T) {
+	for rejectedRetries, wantRestart := range map[int]bool{0: true, 10: false} {
+		r := openFragile(t, "none")
+		decay := func(u Unit) {
+			r.make(t, u)
+			r.Judged(u.ID, 10, 10)
+		}
+		decay(someUnit(0, 30))
+		retry := someUnit(20, 10)
+		retry.IsRetry = true
+		r.make(t, retry)
+		r.Judged(retry.ID, rejectedRetries, 0)
+
+		r.decay.restarts = 1 << 20
+		decay(someUnit(30, 200))
+		before := len(r.lifetimes())
+		r.make(t, someUnit(2000, 1))
+
+		if isRestarted := len(r.lifetimes()) > before; isRestarted != wantRestart {
+			t.Errorf("after %d rejected retries, the samples by process are %v", rejectedRetries, r.lifetimes())
+		}
 	}
 }

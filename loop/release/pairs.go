@@ -8,7 +8,6 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/space"
 	"hone/loop/statistics"
@@ -121,7 +120,7 @@ func riseOf(subject string, ratio float64, value func(*Sample) any) sliceTest[*P
 		if x.p > level || x.to <= ratio*x.from {
 			return 0, ""
 		}
-		return x.score, fmt.Sprintf("%s from %s to %s", subject, humanize.Decimal(x.from), humanize.Decimal(x.to))
+		return x.score, fmt.Sprintf("%s from %.2f to %.2f", subject, x.from, x.to)
 	}
 }
 

@@ -20,6 +20,7 @@ RGB = np.arange(24, dtype="uint8").reshape(2, 4, 3)
         (RGB[..., ::-1], RGB[..., ::-1], 3, 8, False),
         (RGB.transpose(2, 0, 1).copy().transpose(1, 2, 0), RGB.transpose(2, 0, 1), 3, 8, True),
         (RGB[..., 0].astype("uint16"), RGB[..., 0].astype("<u2"), 1, 16, False),
+        (RGB[..., 0].astype(">u2"), RGB[..., 0].astype("<u2"), 1, 16, False),
         (Image.fromarray(RGB), RGB, 3, 8, False),
         (Image.fromarray(RGB[..., 0].astype("uint16")), RGB[..., 0].astype("<u2"), 1, 16, False),
     ],

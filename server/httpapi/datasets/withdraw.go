@@ -53,7 +53,7 @@ func (c *routes) withdrawVersion(ctx context.Context, request *api.Withdraw) (ap
 		return err
 	})
 	if err == nil && out.Samples == 0 && request.Through == 0 {
-		err = loop.NotFound("generator", "no campaign that you may change has samples of %s", request.Generator)
+		err = loop.NotFound("generator", "no campaign that you may change has samples of %s that are not yet withdrawn", request.Generator)
 	}
 
 	out.Versions = append([]string{}, out.Versions...)

@@ -313,6 +313,7 @@ def _normalise_pixels(name: str, array: Any, planes_first: bool) -> Any:
             f"{name} has the shape {array.shape}: an image is height x width, with 1, 3 or 4 channels{batch_hint}"
         )
 
+    array = array.astype(array.dtype.newbyteorder("="), copy=False)
     if name == MASK:
         return _mask_pixels(array)
     if array.dtype.kind == "b":
