@@ -13,7 +13,8 @@ import pytest
 import hone
 from servers import ROOT, Server, wait_until
 
-RELEASES = shlex.join([sys.executable, str(ROOT / "examples/python/releases.py")])
+PYTHON = ["env", f"PYTHONPATH={ROOT / 'python/src'}", sys.executable]
+RELEASES = shlex.join([*PYTHON, str(ROOT / "examples/python/releases.py")])
 
 
 class Team:
