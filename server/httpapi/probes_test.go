@@ -161,9 +161,10 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 		w.Campaign(coordinatortest.ThreeRounds)
 		w.Must("POST", "/v1/budgets", `{"limit_micros":1000000,"currency":"USD","per":"month"}`)
 		w.Must("POST", "/v1/webhooks/chat", `{"url":"http://127.0.0.1:1/","secret":"whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="}`)
-		w.Join("ann")
 
-		scraped := w.Must("GET", "/metrics", "")
+		scraped := w.Must("GET", "/metrics", "") // the campaign is stalled until a worker joins
+		w.Join("ann")
+		scraped += w.Must("GET", "/metrics", "")
 		for _, m := range regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)$`).FindAllStringSubmatch(scraped, -1) {
 			if !strings.Contains(string(page), "| `"+m[1]+"` | "+m[2]+" |") {
 				t.Errorf("docs/metrics.md does not list the %s %s", m[2], m[1])
