@@ -13,7 +13,7 @@ func TestEverySecondOfASlotHasOneState(t *testing.T) {
 		a := &Agent{o: AgentOptions{Slots: 2, MaxHeld: 64}, busy: map[loop.Unit]*job{}}
 		spend := func(seconds time.Duration) {
 			a.accountTime()
-			time.Sleep(seconds * time.Second)
+			synctest.Sleep(seconds * time.Second)
 		}
 		j := &job{phase: making, timer: new(unitTimer)}
 		j.timer.isSuspended.Store(true)

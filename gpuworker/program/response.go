@@ -61,7 +61,8 @@ func (g *Generator) receive(ctx context.Context, x *exchange, dir string, u *Uni
 		case o.failure != nil:
 			unitErr = g.sampleFailed(x, u, o.index, *o.failure)
 		default:
-			if emitErr = emitSample(u, o.index, o.await, emit); emitErr != nil {
+			emitErr = emitSample(u, o.index, o.await, emit)
+			if emitErr != nil {
 				stopReading()
 			}
 		}

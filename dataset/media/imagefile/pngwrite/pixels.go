@@ -147,7 +147,9 @@ func interleaveRGB(row, red, green, blue []byte) {
 	green, blue = green[:len(red)], blue[:len(red)]
 	for x := range red {
 		pixel := row[3*x : 3*x+3]
-		pixel[0], pixel[1], pixel[2] = red[x], green[x], blue[x]
+		pixel[0] = red[x]
+		pixel[1] = green[x]
+		pixel[2] = blue[x]
 	}
 }
 

@@ -55,7 +55,10 @@ func sums(block *[blockBytes]byte) (sum, sumOfSums uint64) {
 	for position := uint64(0); position < 8; position += 2 {
 		sum += even&0xffff + odd&0xffff
 		sumOfSums += 8*(evenSums&0xffff+oddSums&0xffff) - position*(even&0xffff) - (position+1)*(odd&0xffff)
-		even, odd, evenSums, oddSums = even>>16, odd>>16, evenSums>>16, oddSums>>16
+		even >>= 16
+		odd >>= 16
+		evenSums >>= 16
+		oddSums >>= 16
 	}
 	return sum, sumOfSums
 }
