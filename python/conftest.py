@@ -7,6 +7,7 @@ import shutil
 import subprocess
 from collections.abc import Callable, Generator, Iterator
 from typing import Any
+from unittest import mock
 
 import pytest
 
@@ -14,6 +15,7 @@ os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # matrices are small, and ot
 
 import hone
 from hone._data.provenance import lessons
+from hone._http.heartbeat import Heartbeat
 from parts import with_space
 from servers import ROOT, Server
 
@@ -79,6 +81,15 @@ def _names_in_docstrings(doctest_namespace: dict[str, Any]) -> None:
 def _forget_training_data() -> None:
     """A test's runs do not record the datasets that other tests read."""
     lessons.__init__()
+
+
+@pytest.fixture(autouse=True)
+def _stop_heartbeats() -> Iterator[None]:
+    """A run that a test leaves open does not report the datasets of later tests, or write into their logs."""
+    with mock.patch.object(Heartbeat, "__init__", autospec=True, side_effect=Heartbeat.__init__) as started:
+        yield
+    for call in started.call_args_list:
+        call.args[0].stop()
 
 
 @pytest.fixture(scope="session")
