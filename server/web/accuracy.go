@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"html/template"
+	"maps"
 	"net/url"
 	"slices"
 
@@ -49,6 +50,8 @@ type accuracyChart struct {
 	// URL leads to the slice's page, and Against names the control campaign.
 	URL, Against string
 	SVG          template.HTML
+	// Quarantine says why the campaign has stopped boosting the slice, if it has.
+	Quarantine string
 }
 
 // accuracyRow is a model version (Now) beside the control's (Other, or nil) of the same round.
@@ -225,6 +228,15 @@ func (f *campaignFrame) accuracyChart(
 	s *report.Figure, control string, size chartSize, zoom bool,
 ) (c accuracyChart, err error) {
 	c = accuracyChart{Figure: s, Against: control, URL: f.SliceURL(s.Slice)}
+	latest, err := f.decision(f.Round)
+	if err != nil {
+		return c, err
+	}
+	if latest != nil {
+		remembered, _ := lists.First(latest.Memory, func(m api.Memory) bool { return m.Quarantined && maps.Equal(m.Slice, s.Slice) })
+		c.Quarantine = remembered.Sentence
+	}
+
 	thinned := api.SliceCurves{
 		Name:     s.Name,
 		Campaign: downsample(s.Campaign, size.points),

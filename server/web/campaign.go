@@ -20,7 +20,9 @@ import (
 // each deferred field is a panel that loads in the background.
 type campaignView struct {
 	*campaignFrame
-	Progress   api.CampaignProgress
+	Progress api.CampaignProgress
+	// Story is nil until failures have boosted a slice.
+	Story      *story
 	Throughput deferred[throughput]
 	Gates      deferred[api.PassRates]
 	Coverage   deferred[coverageMap]
@@ -56,6 +58,10 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 		return page{}, err
 	}
 
+	latest, err := f.decision(f.Round)
+	if err != nil {
+		return page{}, err
+	}
 	v.Loop, err = r.loopOf(r.Context(), space.Name)
 	if err != nil {
 		return page{}, err
@@ -63,6 +69,9 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 
 	// The panels that may need SQL load concurrently, and do not delay the page: see [deferred].
 	loader := f.deferredLoader()
+	if latest != nil {
+		v.Story = f.story(loader, boostedSlices(latest, f.Round))
+	}
 	v.Throughput.load(loader, func(ctx context.Context) (throughput, error) {
 		rates, err := r.API.Rates(ctx, f.Name, api.RatesOptions{By: r.query("by"), Window: r.query("window")})
 		return newThroughput(&rates), err

@@ -11,6 +11,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/report"
 )
 
 // sliceView is one slice of a campaign.
@@ -26,7 +27,7 @@ type sliceView struct {
 	Gates   deferred[api.PassRates]
 	Overall deferred[api.PassRates]
 	// Failures stand beside Columns, which have the samples of the first and of the latest round.
-	Failures deferred[realFailures]
+	Failures deferred[sliceFailures]
 	Columns  []*sliceColumn
 }
 
@@ -39,8 +40,8 @@ type sliceColumn struct {
 // sliceSamples is the number of samples in a column of a slice's view.
 const sliceSamples = 12
 
-// maxRealSets bounds the evaluation sets that are searched for real failures.
-const maxRealSets = 8
+// maxSearchedSets bounds the evaluation sets that are searched for failures.
+const maxSearchedSets = 8
 
 func loadSlice(r *request, f *campaignFrame) (page, error) {
 	slice := r.slice()
@@ -93,8 +94,8 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 		return r.API.PassRates(ctx, f.Name, api.Selection{})
 	})
 
-	// Load the columns of images: real failures, the first round, and the latest round.
-	v.Failures.load(loader, f.realFailures)
+	// Load the columns of images: the failures, the first round, and the latest round.
+	v.Failures.load(loader, f.newestFailures)
 	v.addRound(loader, 1)
 	if f.Round > 1 {
 		v.addRound(loader, f.Round)
@@ -151,63 +152,77 @@ func (v *sliceView) addRound(loader *deferredLoader, round int) {
 	v.Columns = append(v.Columns, c)
 }
 
-// realFailures are some real examples of a slice on which a model fails.
-type realFailures struct {
+// sliceFailures are some examples of a slice on which a model fails.
+type sliceFailures struct {
 	examplesView
-	// Model is empty if no model has outcomes. Sets are those with real examples of the slice: the one that has the
-	// failures, or else all that were searched.
+	// Model is empty if no model has outcomes. Sets are those with examples of the slice: the one that has the failures,
+	// or else all that were searched.
 	Model string
 	Sets  []string
+	// IsReal is set if only real examples were counted.
+	IsReal bool
 	// URL leads to all failures.
 	URL string
 }
 
-// realFailures takes the model and the set from the request's URL. The default is the campaign's newest model with
-// outcomes on real examples, and the first of its sets that has failures in the slice.
-func (f *campaignFrame) realFailures(ctx context.Context) (out realFailures, _ error) {
-	out.Model = f.r.query("model")
-	chosen := f.r.query("set")
-	sets := []string{chosen}
-	if out.Model == "" {
-		curves, err := f.r.API.Accuracy(ctx, f.Name, f.r.accuracyOptions())
-		if err != nil || curves.Model == "" {
-			return out, err
-		}
-		out.Model = curves.Model
-		sets[0] = cmp.Or(chosen, curves.Exam)
+// newestFailures takes the model and the set from the request's URL. The default is the campaign's newest model with
+// outcomes on real examples, or else its newest model.
+func (f *campaignFrame) newestFailures(ctx context.Context) (sliceFailures, error) {
+	if model := f.r.query("model"); model != "" {
+		return f.r.failures(ctx, model, f.r.query("set"))
 	}
 
-	// The model's sets are known only once it has been opened, so the list grows in the first iteration.
-	for i := 0; i < min(len(sets), maxRealSets); i++ {
-		model, err := f.r.openModels(ctx, out.Model, "", sets[i])
-		if err != nil {
-			return out, err
-		}
-		if i == 0 {
-			sets = append(sets, model.allSets...)
-		}
-		if model.Obstacle != "" {
-			continue
-		}
-
-		listing := &verdicts.Listing{Result: "wrong", Real: true, Sort: "-loss", Limit: sliceSamples}
-		found, err := model.examples(ctx, listing)
-		if err != nil {
-			return out, err
-		}
-		if found.Counts[anyResult] == 0 {
-			continue
-		}
-
-		set := model.shownSet.Name
-		if found.Counts["wrong"] > 0 || (i == 0 && chosen != "") {
-			found.Gallery.ID = "-real"
-			all := modelURL(out.Model, url.Values{"set": {set}, "where": f.r.where(), "result": {"wrong"}})
-			return realFailures{examplesView: found, Model: out.Model, Sets: []string{set}, URL: all}, nil
-		}
-		out.Sets = lists.AppendUnique(out.Sets, set)
+	curves, err := f.r.API.Accuracy(ctx, f.Name, f.r.accuracyOptions())
+	if err != nil {
+		return sliceFailures{}, err
 	}
-	return out, nil
+	newest := report.NewFigure(&curves.Slices[0])
+	if newest == nil {
+		return sliceFailures{}, nil
+	}
+	return f.r.failures(ctx, cmp.Or(curves.Model, modelOf(newest.Now)), cmp.Or(f.r.query("set"), curves.Exam))
+}
+
+// failures finds a model's failures in the request's slice. It prefers real examples, and then firstSet. If the
+// request's URL names a set, it searches no other.
+func (r *request) failures(ctx context.Context, name, firstSet string) (sliceFailures, error) {
+	first, err := r.openModels(ctx, name, "", firstSet)
+	if err != nil {
+		return sliceFailures{}, err
+	}
+	sets := []string{firstSet}
+	if r.query("set") == "" {
+		sets = lists.Head(append(sets, first.allSets...), maxSearchedSets)
+	}
+
+	none := sliceFailures{Model: name}
+	for _, onlyReal := range []bool{true, false} {
+		for _, set := range sets {
+			model, err := r.openModels(ctx, name, "", set)
+			if err != nil {
+				return none, err
+			}
+			if model.Obstacle != "" || (onlyReal && model.shownSet.Origin == verdicts.Synthetic) {
+				continue
+			}
+
+			listing := &verdicts.Listing{Result: "wrong", Real: onlyReal, Sort: "-loss", Limit: sliceSamples}
+			found, err := model.examples(ctx, listing)
+			if err != nil {
+				return none, err
+			}
+			shown := model.shownSet.Name
+			if found.Counts["wrong"] > 0 {
+				found.Gallery.ID = "-failed"
+				all := modelURL(name, url.Values{"set": {shown}, "where": r.where(), "result": {"wrong"}})
+				return sliceFailures{examplesView: found, Model: name, Sets: []string{shown}, IsReal: onlyReal, URL: all}, nil
+			}
+			if found.Counts[anyResult] > 0 {
+				none.Sets = lists.AppendUnique(none.Sets, shown)
+			}
+		}
+	}
+	return none, nil
 }
 
 // OverallRate returns a gate's pass rate in the whole campaign, or nil while it is unknown.

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop/roundnote"
+	"hone/loop/space"
 )
 
 const (
@@ -117,4 +119,35 @@ func TestTwoRunsAreShownWithoutIntervals(t *testing.T) {
 	h, _, _ := newExperimentUI(api.CampaignDone)
 	expect(t, visit(h, honePage, nil), http.StatusOK, "!<polygon", "!77.7%", "!95% interval", "a single run")
 	expect(t, visit(h, controlPage, nil), http.StatusOK, "<polygon", "77.7%", "95% interval", "!a single run")
+}
+
+func TestTheStoryIsOfTheSliceWithMostSamplesThatIsStillBoosted(t *testing.T) {
+	of := func(level string) map[string]string { return map[string]string{"part": level} }
+	decision := &api.Decision{
+		Memory: []api.Memory{
+			{Name: "part=nut", Slice: of("nut"), Samples: 100},
+			{Name: "part=noise", Slice: of("noise"), Samples: 900, Quarantined: true},
+		},
+		Components: []api.Component{
+			{Domain: "train", Slice: of("nut"), Quota: 50, Reason: &space.Reason{Failures: 3}},
+			{Domain: "train", Slice: of("bolt"), Quota: 200, Reason: &space.Reason{Failures: 3}},
+			{Domain: "train", Slice: of("pinned"), Quota: 500, Reason: &space.Reason{Asked: true}},
+		},
+	}
+
+	got := lists.Map(boostedSlices(decision, 4), func(m api.Memory) string { return m.Name })
+	if want := []string{"part=bolt", "part=nut", "part=noise"}; !slices.Equal(got, want) {
+		t.Errorf("the slices are %q, want %q", got, want)
+	}
+}
+
+func TestTheChartOfAQuarantinedSliceSaysWhyItIsLow(t *testing.T) {
+	h, f := newCampaignUI(3)
+	decision := f.responses["GET /v1/campaigns/c/rounds/1"].(api.Round).Decision
+	decision.Memory = []api.Memory{{Slice: map[string]string{"part": "level-2"}, Quarantined: true, Sentence: "It did not improve."}}
+
+	const badge = `title="It did not improve.">more samples did not help`
+	if n := strings.Count(complete(h, ""), badge); n != 1 {
+		t.Errorf("%d charts have the badge, want 1", n)
+	}
 }

@@ -129,8 +129,9 @@ func visible(page string) string {
 // web returns the words of a page of the web UI, once it has all its slow parts.
 func (c figures) web(path string) (text string) {
 	c.t.Helper()
+	path, query, _ := strings.Cut(path, "?")
 	c.await("all of "+path, func() error {
-		request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, c.server+path+"?wait=1", nil)
+		request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, c.server+path+"?wait=1&"+query, nil)
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
 			c.t.Fatal(err)

@@ -164,6 +164,7 @@ const (
 	ArmLoop    = "loop"
 	ArmUniform = "uniform"
 	ExamName   = "exam"
+	examSet    = ExamName + ".eval"
 )
 
 // demo is one run of the demo.

@@ -48,7 +48,7 @@ func (d *demo) playNights(ctx context.Context) (err error) {
 	n := &nightlyDemo{demo: d, executable: d.cluster.executable, url: d.cluster.webURL()}
 	n.project = filepath.Join(d.dir, "project")
 	n.story = &story{out: d.screen.out, client: d.client, calendar: d.calendar}
-	n.story.result = nightlyResult{Nights: d.calendar.Nights, URL: n.url + "/loops/parts-nightly"}
+	n.story.result = nightlyResult{Nights: d.calendar.Nights, URL: n.url + loopPage}
 	n.story.intro(n)
 
 	if err := n.runExperiment(ctx); err != nil {

@@ -15,7 +15,7 @@ func demoReport(ctx context.Context, client *api.Client, dir string) (string, er
 	figures, err := report.Gather(ctx, client, report.Options{
 		Campaign: ArmLoop,
 		Control:  ArmUniform,
-		Exam:     ExamName + ".eval",
+		Exam:     examSet,
 		Now:      time.Now(),
 	})
 	if err != nil {

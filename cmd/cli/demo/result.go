@@ -12,6 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/server/report"
 )
 
 // Result is the demo's last line with --output json. The demo compares two campaigns, its arms: Loop, which Hone
@@ -72,8 +73,11 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 		{ArmUniform, uniform, &r.Uniform},
 	}
 	for _, arm := range arms {
-		last := arm.scores[len(arm.scores)-1]
-		*arm.result = Arm{WorstSliceAccuracy: last.Worst(), MeanAccuracy: last.Mean}
+		var err error
+		arm.result.MeanAccuracy, arm.result.WorstSliceAccuracy, err = d.examAccuracy(ctx, arm.name)
+		if err != nil {
+			return nil, err
+		}
 		if n, ok := shapes.SamplesTo(arm.scores, worstGoal); ok {
 			arm.result.SamplesToWorst = &n
 		}
@@ -119,6 +123,26 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 	}
 	r.Elapsed = secondsSince(d.started)
 	return r, nil
+}
+
+// examAccuracy returns the accuracy of an arm's newest model on the exam, overall and in the worst slice that the exam
+// pins. It asks the server, so that the terminal and the pages show the same figures.
+func (d *demo) examAccuracy(ctx context.Context, arm string) (mean, worst float64, _ error) {
+	campaign, err := d.client.Campaign(ctx, arm)
+	if err != nil {
+		return 0, 0, err
+	}
+	options := api.AccuracyOptions{AtLeast: campaign.Sequence, Control: api.None, Exam: examSet}
+	curves, err := d.client.Accuracy(ctx, arm, options)
+	if err != nil {
+		return 0, 0, err
+	}
+
+	figures := report.KeyFigures(curves.Slices)
+	if figures.Overall == nil || figures.Worst == nil {
+		return 0, 0, fmt.Errorf("campaign %s has no outcomes on %s", arm, examSet)
+	}
+	return figures.Overall.Now.Accuracy, figures.Worst.Now.Accuracy, nil
 }
 
 // secondsSince returns the elapsed time, to a tenth of a second.

@@ -139,8 +139,8 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 	})
 
 	var b lineBuffer
-	fmt.Fprintf(&b, "\nRound %d: the job posts %s results. Its accuracy is %s, and %s on its worst slice.\n",
-		p.Round, humanize.Thousands(p.Evaluated), humanize.Percent(p.Score.Mean), humanize.Percent(p.Score.Worst()))
+	fmt.Fprintf(&b, "\nRound %d: the job posts %s results. Its accuracy is %s.\n",
+		p.Round, humanize.Thousands(p.Evaluated), humanize.Percent(p.Score.Mean))
 	if len(boosts) > 0 {
 		largest := slices.MaxFunc(boosts, func(x, y api.Component) int { return cmp.Compare(x.Quota, y.Quota) })
 		cmdutil.Paragraph(&b, "   ", largest.Reason.Sentence)
@@ -173,15 +173,15 @@ func (s *screen) result(r *Result) {
 
 		return []string{
 			name,
-			fmt.Sprintf("%.3f", a.WorstSliceAccuracy),
-			fmt.Sprintf("%.3f", a.MeanAccuracy),
+			humanize.Percent(a.WorstSliceAccuracy),
+			humanize.Percent(a.MeanAccuracy),
 			humanize.Percent(a.NoiseSliceShare),
 			toGoal,
 		}
 	}
 
 	fmt.Fprintln(&b)
-	cmdutil.WriteTable(&b, []string{"", "WORST SLICE", "MEAN", "SPENT ON THE UNLEARNABLE", "SAMPLES TO WORST .35"},
+	cmdutil.WriteTable(&b, []string{"", "WORST SLICE", "MEAN", "SPENT ON THE UNLEARNABLE", "SAMPLES UNTIL THE WORST HAS 35%"},
 		[][]string{row("loop", r.Loop), row("uniform", r.Uniform)})
 
 	exact := "every quota exact"
@@ -239,9 +239,16 @@ func selfCommand(executable string) string {
 	return humanize.ShellQuote(executable)
 }
 
-// announceKeep announces that the server keeps running.
+// loopPage is the path of the nightly demo's loop in the web UI.
+const loopPage = "/loops/parts-nightly"
+
+// announceKeep announces that the server keeps running, with the address of the page that shows the result.
 func (s *screen) announceKeep(d *demo) {
-	fmt.Fprintf(s.out, "\nThe service stays up on %s until Ctrl-C.\n", d.cluster.webURL())
+	page := "/campaigns/" + ArmLoop
+	if d.calendar != nil {
+		page = loopPage
+	}
+	fmt.Fprintf(s.out, "\nThe service stays up until Ctrl-C. See the result at %s%s\n", d.cluster.webURL(), page)
 }
 
 // close stops the bars. Later output appears below them.

@@ -208,9 +208,9 @@ describe("examples and models", () => {
     await push("twice@1", "hard", rows(3, false));
     const slice = "/campaigns/e.hone/slice?where=part=gear&model=twice@1";
     const page = await visit(t, slice);
-    await page.locator("#real-failures", { hasText: /See all 3.*Of twice@1 on hard/s }).waitFor();
+    await page.locator("#failures", { hasText: /twice@1 fails on 3 real examples of this slice in hard/ }).waitFor();
     await page.goto(`${cluster.url}${slice}&set=easy`);
-    await page.locator("#real-failures", { hasText: /Of twice@1 on easy.*No real failures/s }).waitFor();
+    await page.locator("#failures", { hasText: /twice@1 has outcomes in easy.*No failures/s }).waitFor();
     await audit(page);
   });
 

@@ -143,7 +143,7 @@ async function demo() {
 async function nightly() {
   const cluster = new Cluster();
   const process = cluster.spawn(["demo", "--nightly", "--data", "demo"]);
-  cluster.nodes.push({ url: (await process.prints(/stays up on (\S+)/, 900_000))[1], process });
+  cluster.nodes.push({ url: (await process.prints(/See the result at (http:\/\/[^/]+)/, 900_000))[1], process });
   return cluster;
 }
 
