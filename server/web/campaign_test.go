@@ -30,6 +30,7 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		proposals api.ProposalList
 		queue     = api.ReviewQueue{Pending: n}
 		samples   api.SampleList
+		models    api.ModelList
 		overrides []string
 	)
 
@@ -41,7 +42,8 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		decision.Tilt.Levels = append(decision.Tilt.Levels, api.TiltedLevel{Factor: "part", Level: level, From: 0.1, To: 0.2, Rank: 0.71})
 		decision.Tilt.Within = append(decision.Tilt.Within, api.TiltedLevel{Factor: "light", Level: "low", Stratum: name, From: 0.1, To: 0.2})
 		preview.Slices = append(preview.Slices, api.ShareChange{Name: name, Slice: slice, To: 0.1, Components: []int{i}})
-		curve = append(curve, api.AccuracyPoint{ModelVersion: fmt.Sprint(i), Round: i + 1, Samples: int64(1000 * i), Rows: 100, Accuracy: float64(i+1) / float64(n+1), Upper: 1})
+		curve = append(curve, api.AccuracyPoint{ModelLine: "net", ModelVersion: fmt.Sprint(i), Round: i + 1, Samples: int64(1000 * i), Rows: 100, Accuracy: float64(i+1) / float64(n+1), Upper: 1})
+		models.Models = append(models.Models, api.Model{ModelLine: "net", Version: fmt.Sprint(i)})
 		proposals.Proposals = append(proposals.Proposals, api.Proposal{Round: 1, State: api.ProposalRejected, Ruling: &api.Ruling{}})
 
 		if key := fmt.Sprintf("r1-t0-i%d-a0", i); i < galleryPage {
@@ -74,6 +76,8 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		"GET /v1/spaces/s":          api.Definition{Name: "s", Version: 1, Owner: "vision", Document: "name: s\nfactors: [{name: part, levels: {" + strings.Join(levels, ", ") + "}}]"},
 		"GET /v1/spaces/s/drift":    api.Drift{Space: "s", Factors: []api.FactorDrift{{Factor: "part", Drifted: true, Levels: make([]api.LevelDrift, n)}}},
 		"GET /v1/policies/p":        api.Definition{Name: "p", Version: 1, Owner: "vision", Document: "name: p\nbans: [" + strings.Join(overrides, ", ") + "]"},
+		"GET /v1/models":            models,
+		"POST /v1/sql":              api.Table{},
 		route + "/rounds/1":         api.Round{Decision: decision},
 		route + "/rounds/2/preview": preview,
 		route + "/proposals":        proposals,
