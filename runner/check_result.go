@@ -87,6 +87,6 @@ func (r *checkRun) warnOfNoVerdict(results []SetResult) {
 		return hasMetric && result.HeldOut
 	}
 	if !slices.ContainsFunc(results, givesVerdict) {
-		r.ws.Warnf("A verdict needs %q on a held-out set, and these results have no such set. See docs/verdicts.md.", metric)
+		r.ws.Warnf("A verdict needs %q on a held-out set, and these results have no such set. See docs/before.md.", metric)
 	}
 }

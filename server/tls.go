@@ -109,7 +109,7 @@ func (o *Options) openTLS(ctx context.Context, listenAddr net.Addr) (_ *nodeTLS,
 	case o.Peers.Clustered && exists(RaftDir(o.Dir)):
 		// Each node would create a CA of its own, and trust no other node.
 		err = invalid.Errorf("--ca", "%s belongs to a cluster, but has no CA", o.Dir).
-			WithRemedy("pass the cluster's CA, or a new one from hone cluster ca --create, to all nodes, as docs/tls.md describes; or pass --insecure-listen")
+			WithRemedy("pass the cluster's CA, or a new one from hone cluster ca --create, to all nodes, as docs/reference/security.md describes; or pass --insecure-listen")
 	case len(o.Peers.Join) > 0:
 		s.authority, err = o.redeemJoinToken(ctx)
 	default:

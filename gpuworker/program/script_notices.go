@@ -21,7 +21,7 @@ func (s *script) reportBlock(b *blockOutput, keepsCallFiles bool) {
 			s.notify("list "+list, fmt.Sprintf("The generator's %s lists something for each sample, and is not kept. "+
 				"If that is their label, add {text=%[1]s} or {class=%[1]s} to its command.", list))
 		}
-		s.reportFiles(b.Unused, "belong to no sample", "docs/public-generators.md lists the labels that Hone reads.")
+		s.reportFiles(b.Unused, "belong to no sample", "docs/reference/formats.md lists the labels that Hone reads.")
 	}
 
 	if count := b.call.count; len(b.Samples) > count {

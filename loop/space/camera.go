@@ -36,7 +36,7 @@ const (
 	CameraOn  = "flipped"
 )
 
-// CameraParameters lists the parameters in the order in which they apply. docs/camera.md describes them.
+// CameraParameters lists the parameters in the order in which they apply. docs/reference/camera.md describes them.
 var CameraParameters = []CameraParameter{
 	{Name: "shift_x", Title: "Shift to the right", Unit: "% of the width", Min: -0.5, Max: 0.5, Framing: true},
 	{Name: "shift_y", Title: "Shift down", Unit: "% of the height", Min: -0.5, Max: 0.5, Framing: true},

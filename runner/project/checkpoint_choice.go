@@ -54,7 +54,7 @@ func (s *Sources) CheckCheckpointChoice() error {
 	isOnlyYOLO := yoloTraining.MatchString(p.Train) && !strings.ContainsAny(strings.TrimSpace(p.Train), "&;\n")
 
 	const problem = "outcomes: %s would have the results of the best checkpoint on the examples that have chosen it, " +
-		"which are too high. Test that checkpoint on other examples, as docs/trainers.md shows, or "
+		"which are too high. Test that checkpoint on other examples, as docs/reference/results.md shows, or "
 	switch {
 	case p.LearnsFrom(set): // it gives no verdict
 	case isOnlyYOLO && summary.IsPattern(source):

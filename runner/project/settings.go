@@ -23,31 +23,31 @@ type Settings struct {
 	Train     string `json:"train" example:"python3 train.py {data} {results}" doc:"The trainer's shell command. Default: python3 train.py, if that file exists."`
 	Before    string `json:"before" example:"python3 render.py {dir} {count}" doc:"What Hone is compared with: your own command, with {dir}, {count} and perhaps {seed}, or the folder or table of your present dataset. See docs/before.md."`
 
-	Edit  map[string]map[string]any `json:"edit" example:"{config.yaml: {blur.sigma: '{blur}'}}" doc:"The values to set in each of the generator's files. See docs/public-generators.md#edits."`
+	Edit  map[string]map[string]any `json:"edit" example:"{config.yaml: {blur.sigma: '{blur}'}}" doc:"The values to set in each of the generator's files. See docs/reference/calls.md#edits."`
 	Gates map[string]string         `json:"gates" example:"{sharp: python3 sharp.py}" doc:"The shell command of each gate program, by name. See docs/gates.md."`
 
 	// Inputs is nil without the key; an empty list also counts as a declaration.
-	Inputs *[]string `json:"inputs" example:"[../textures, $MODEL]" doc:"The files, folders and $VARIABLES on which the samples depend. See docs/runs.md."`
+	Inputs *[]string `json:"inputs" example:"[../textures, $MODEL]" doc:"The files, folders and $VARIABLES on which the samples depend. See docs/projects.md."`
 	Ignore []string  `json:"ignore" example:"[notebooks, '*.csv']" doc:"Patterns for the files and folders whose changes are not edits. They are not sent to a shared server as code or as test images."`
 
 	Like   string    `json:"like" example:"photos" doc:"The folder or dataset of real images that steer Hone's arm."`
-	Camera CameraKey `json:"camera" ref:"camera" example:"true, or camera: {rotation: off, zoom: 0.9..1.2}" doc:"Fits a camera to those images. A mapping, such as {rotation: off}, also changes its parameters. See docs/camera.md."`
+	Camera CameraKey `json:"camera" ref:"camera" example:"true, or camera: {rotation: off, zoom: 0.9..1.2}" doc:"Fits a camera to those images. A mapping, such as {rotation: off}, also changes its parameters. See docs/reference/camera.md."`
 
 	Objects *bool `json:"objects" schema:"default: true" example:"false" doc:"Lets the boxes or masks under like or labels steer Hone's arm. See docs/make.md#labelled-objects."`
 
 	// MasksKey is nil without the key.
 	MasksKey *MasksKey `json:"masks" schema:"type: [object, string, 'null']" example:"'*_gt.png'" doc:"Mask options. See docs/reference/formats.md."`
 
-	TrainOnce string                `json:"train_once" schema:"examples: [both, control, none]" example:"control" doc:"The arms that train only on their last round: both, control or none. See docs/runs.md."`
+	TrainOnce string                `json:"train_once" schema:"examples: [both, control, none]" example:"control" doc:"The arms that train only on their last round: both, control or none. See docs/reference/runs.md."`
 	Arms      map[string]FurtherArm `json:"arms" example:"{gentle: {policy: gentle.yaml}, plain: {camera: false}}" doc:"The arms besides the control and Hone's, by name. See docs/projects.md#further-arms."`
 
 	// Slots, GPUs and the timeouts are 0 for their defaults.
 	Slots        int           `json:"slots" schema:"default: 1" example:"2" doc:"The number of generator processes, up to 1024."`
 	GPUs         int           `json:"gpus" example:"4" doc:"The GPUs of each generator process, which no other process gets. Without it, every process sees all GPUs. See docs/gpu-generators.md."`
-	UnitTimeout  time.Duration `json:"unit_timeout" schema:"default: 30m" example:"2h" doc:"The time limit for the generator's next sample, at least 1s. See docs/public-generators.md#slow-renderers."`
+	UnitTimeout  time.Duration `json:"unit_timeout" schema:"default: 30m" example:"2h" doc:"The time limit for the generator's next sample, at least 1s."`
 	StartTimeout time.Duration `json:"start_timeout" schema:"default: 5m" example:"15m" doc:"The time limit for the generator to start, at least 1s."`
 
-	Warm *bool `json:"warm" schema:"default: true" example:"false" doc:"Lets the calls of a Python generator share its imports, and seeds them. See docs/public-generators.md#warm-calls."`
+	Warm *bool `json:"warm" schema:"default: true" example:"false" doc:"Lets the calls of a Python generator share its imports, and seeds them. See docs/reference/calls.md#warm-calls."`
 
 	// Nightly is nil without the key.
 	Nightly *NightlyKey `json:"nightly" example:"{photographs: /srv/camera, samples: 200, ask: 5, model: best.pt}" doc:"What hone night does. See docs/nightly.md."`

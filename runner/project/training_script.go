@@ -27,7 +27,7 @@ type Script struct {
 	Format     string `json:"format" schema:"examples: [imagefolder, yolo, coco, files, jsonl]" example:"imagefolder" doc:"The layout of {data}: imagefolder, yolo, coco, files or jsonl."`
 	Validation string `json:"validation" example:"real/val" doc:"The labelled real data to which {data}/val leads."`
 
-	Outcomes    map[string]string `json:"outcomes" example:"{held-out: results.csv}" doc:"Each evaluation set's file in {results}, or a pattern for the printed output. See docs/trainers.md."`
+	Outcomes    map[string]string `json:"outcomes" example:"{held-out: results.csv}" doc:"Each evaluation set's file in {results}, or a pattern for the printed output. See docs/reference/results.md."`
 	Rename      map[string]string `json:"rename" example:"{file: example}" doc:"Hone's name for each column or metric of the results."`
 	GroundTruth map[string]string `json:"ground_truth" example:"{held-out: real/test}" doc:"The labelled data of each evaluation set."`
 	Classes     []string          `json:"classes" example:"[cat, dog]" doc:"The classes, in the order in which the trainer numbers them."`
@@ -124,7 +124,7 @@ func (p *Project) CheckLabels(members []loop.Member, hasClass bool) error {
 		}
 	case lacksObjects:
 		return invalid.Errorf("", "format: %s needs boxes, but a sample has only %s", format, found).
-			WithRemedy("have the generator write labels in the format of YOLO, COCO or another in docs/public-generators.md, " +
+			WithRemedy("have the generator write labels in the format of YOLO, COCO or another in docs/reference/formats.md, " +
 				"or boxes.json; if one of these files is a mask, add {mask=FILE} to its command; " +
 				`or write "format: files" to train on the files as they are`)
 	case format == "imagefolder" && !hasClass && !hasKind(isClass):

@@ -205,7 +205,7 @@ func onlyForJustSecure(t *testing.T) {
 	}
 }
 
-// A plain cluster moves to TLS and tokens as docs/tls.md describes, and accepts writes after every restart, even with
+// A plain cluster moves to TLS and tokens as docs/reference/security.md describes, and accepts writes after every restart, even with
 // the third node down. Its tokens then survive the replacement of the CA.
 func TestMigrationToTLS(t *testing.T) {
 	onlyForJustSecure(t)

@@ -83,7 +83,7 @@ score of any gate in --gates.
 
 --camera adds what the generator lacks to resemble the real images: framing, tone, colour, uneven
 light, blur, noise and compression. It renders up to 200 more images, fits the camera's ranges on them,
-and generates in the space SPACE_camera, which has those ranges as factors. See docs/camera.md.
+and generates in the space SPACE_camera, which has those ranges as factors. See docs/signals.md.
 
 In a project folder, --like and --tilt-by need no server and no other flag: the command starts the
 project's server and worker, takes its defaults from campaign.yaml, and exports the samples into

@@ -29,7 +29,7 @@ runs the gates itself, or the campaign waits if the server lacks one.
 
 It reconnects automatically to the cluster's leader: a token lists the nodes; without one, list them
 all in --server. The first Ctrl-C, or SIGTERM, lets it finish its batches within --grace. If it is
-killed, they go to another machine. hone gate list shows the machines; see docs/capacity.md.
+killed, they go to another machine. hone gate list shows the machines; see docs/reference/operations.md.
 
 Examples:
    hone gate work --lake ./hone-data/lake

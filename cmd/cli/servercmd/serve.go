@@ -43,7 +43,7 @@ Each uses two ports: the --listen port and the next one. On separate hosts they 
 
 Beyond loopback, or with --secure, the server creates a CA and an operator's token in --data, and from
 then on requires TLS and tokens. A node joins it with a one-time token in HONE_TOKEN or
-HONE_TOKEN_FILE; see docs/tls.md. Every server checks the Host and Origin headers: it accepts the
+HONE_TOKEN_FILE; see docs/security.md. Every server checks the Host and Origin headers: it accepts the
 names that it listens on, any IP address and --host NAME, and rejects cross-origin requests.
 
 The lake is a directory that all nodes can access, or an S3-compatible bucket. Configure S3 as for

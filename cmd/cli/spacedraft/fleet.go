@@ -19,7 +19,7 @@ import (
 // defaultSampleSeconds is the assumed time per sample for a generator without measurements.
 const defaultSampleSeconds = 1
 
-// GateCostHint helps to estimate the gates' time per sample. docs/capacity.md has the measurement.
+// GateCostHint helps to estimate the gates' time per sample. bench/GATES.md has the measurement.
 const GateCostHint = "format and blank take about 0.03 per MB of PNG"
 
 // slotPool identifies the slots that have the same pool name, GPU type (kind), price per slot and preemption rate.

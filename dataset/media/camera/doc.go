@@ -1,6 +1,6 @@
 // Package camera changes a generated image as a camera would: its framing, sharpness, tone, colour, light, noise and
 // compression. A worker applies it after the generator, with the parameters that the sample's scenario sets.
-// [space.CameraParameters] lists the parameters, and docs/camera.md describes them.
+// [space.CameraParameters] lists the parameters, and docs/reference/camera.md describes them.
 //
 //   - apply.go: [Apply], and when one sample keeps its geometry
 //   - sample.go: the role of each of a sample's files

@@ -21,7 +21,7 @@ import (
 const Variable = "HONE_ISOLATION"
 
 // guide ends the messages of this package.
-const guide = "See docs/public-generators.md#your-files."
+const guide = "See docs/reference/calls.md#the-private-view."
 
 // method is the way to make a view. With both fields, the call runs in a copy, and the overlay guards the originals.
 type method struct{ overlay, copy bool }

@@ -138,7 +138,7 @@ func (s *Starter) explain(reason string) {
 	s.log.Warn(message+guide, child.Notice, true)
 }
 
-const guide = " See docs/public-generators.md#warm-calls."
+const guide = " See docs/reference/calls.md#warm-calls."
 
 // explainColdCall gives the reason of the first call that has started cold among warm ones. It ignores "".
 func (s *Starter) explainColdCall(reason string) {

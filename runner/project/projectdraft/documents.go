@@ -97,7 +97,7 @@ func (d *drafter) settingsDocument() string {
 	edits := editKey(p.edits(), lists.Filter(suggested, func(s setting) bool { return !s.isInCommand() }))
 	if edits != "" {
 		text += "\n" + comment("Values that each call changes in its private copy of your files. A key is a name or a")
-		text += comment("call, after those around it; .0 is a call's first argument (docs/public-generators.md#edits).")
+		text += comment("call, after those around it; .0 is a call's first argument (docs/reference/calls.md#edits).")
 		text += edits
 	}
 

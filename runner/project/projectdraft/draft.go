@@ -374,7 +374,7 @@ func (d *drafter) findClassFlag() {
 		return p.isGiven() && isClass && plainLevel.MatchString(p.Text) && !filetree.Exists(p.Text)
 	})
 	if !isFound || d.labels.problem != "" {
-		d.warnf("No labels were found%s. docs/public-generators.md lists the formats, and patterns such as "+
+		d.warnf("No labels were found%s. docs/reference/formats.md lists the formats, and patterns such as "+
 			"{class=(*)/*.png} to add to generator and before.", humanize.Optional(": %s", d.labels.problem))
 		return
 	}
@@ -406,7 +406,7 @@ func (d *drafter) checkFactors() {
 	if len(doubtful) == 0 {
 		d.warnf("%s Choose a setting that changes the samples, such as a blur. In space.yaml, write "+
 			"`factors: [{name: blur, range: [0, 2]}]`. In hone.yaml, pass {blur} to a flag in generator, or to a value "+
-			"in your code with the key edit (docs/public-generators.md#edits).", noFactor)
+			"in your code with the key edit (docs/reference/calls.md#edits).", noFactor)
 		return
 	}
 
