@@ -29,7 +29,7 @@ func NightCommand() *cli.Command {
 		Name:      "night",
 		Usage:     "generate samples, train tonight's model, and promote or refuse it",
 		ArgsUsage: "[DIR]",
-		Description: `Plays one night of the project in DIR, which needs the key nightly. It imports the new photographs,
+		Description: `Runs one night of the project in DIR, which needs the key nightly. It imports the new photographs,
 generates samples like them, and trains a model on the samples, the labels and a teacher's guesses. It
 tests the model's file with the command predict, and promotes the model unless it is worse. It then asks
 for a few labels, and exits. DIR/hone-results/production has the promoted model. See docs/nightly.md.
@@ -42,7 +42,7 @@ Examples:
    hone night
    hone night --date 2026-12-01`,
 		Flags: []cli.Flag{
-			flags.OptionalString("date", "play the night of `DAY`, with the photographs up to that day", "today"),
+			flags.OptionalString("date", "run the night of `DAY`, with the photographs up to that day", "today"),
 			flags.Bool("again", "after a repair, train the last night's model again, unless it has been in production"),
 			flags.Bool("take-over", "go on although the server's history is not that of hone-results"),
 			flags.Bool("check", "try a night on a few samples and a temporary server, and keep nothing"),
@@ -98,9 +98,9 @@ func writeNight(w io.Writer, result *night.Result, isCheck bool) {
 	heading := fmt.Sprintf("Night %d of %s, %s", n.Number, result.Loop.Name, n.Day)
 	switch {
 	case isCheck:
-		heading = "The check has played a night, and has kept nothing"
+		heading = "The check has run a night, and has kept nothing"
 	case result.IsRepeated:
-		heading += ", was played earlier"
+		heading += ", was run earlier"
 	}
 	fmt.Fprintln(w, heading)
 
