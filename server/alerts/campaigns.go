@@ -120,15 +120,14 @@ func campaignAlert(c *state.Campaign, rule string) state.Alert {
 const (
 	// A campaign counts as unattended if it had no last round, or ran for unattendedAfter.
 	unattendedAfter = 48 * time.Hour
-	// A campaign with fewer than minLoopRounds is no loop, unless training continues after the model of its last round.
-	minLoopRounds = 3
+	// A model that is sealed retrainedAfter the first model of the last round is no trial of the same sweep.
+	retrainedAfter = 12 * time.Hour
 	// These say how long an ended campaign is listed after its last round or model.
 	listAttendedFor   = 24 * time.Hour
 	listUnattendedFor = 7 * 24 * time.Hour
 )
 
-// ended reports a loop that has ended, unless another campaign has taken over. A short one has ended only once its last
-// model is sealed.
+// ended reports a loop whose end its users may not expect, unless another campaign has taken over.
 func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
 	last, hasRounds := s.Round(c.Campaign.Name, c.Round)
 	if c.State != state.Done || !hasRounds || c.Campaign.Samples == 0 {
@@ -143,7 +142,7 @@ func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
 		latest = later[len(later)-1].At
 	}
 
-	listFor := listEndedFor(c, last.At, len(later))
+	listFor := listEndedFor(c, last.At, later)
 	if listFor == 0 || now.Sub(time.UnixMicro(latest)) > listFor {
 		return nil
 	}
@@ -163,15 +162,26 @@ func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
 	return []state.Alert{a}
 }
 
-// listEndedFor returns how long an ended campaign is listed, or 0. laterModels were sealed after its last round.
-func listEndedFor(c *state.Campaign, lastRoundAt int64, laterModels int) time.Duration {
+// listEndedFor returns how long an ended campaign is listed. It returns 0 for one that has ended as planned. later are
+// the models that were sealed after its last round.
+func listEndedFor(c *state.Campaign, lastRoundAt int64, later []state.ModelVersion) time.Duration {
 	switch {
 	case c.WantedPerRound > 0 || lastRoundAt-c.At > unattendedAfter.Microseconds():
 		return listUnattendedFor
-	case c.Round >= minLoopRounds && laterModels > 0, c.Round > 1 && laterModels > 1:
+	case c.Round > 1 && trainingContinues(c.Campaign.Name, later):
 		return listAttendedFor
 	}
 	return 0
+}
+
+// trainingContinues reports whether the models after a campaign's last round are more than that round's model, or the
+// trials of one sweep.
+func trainingContinues(campaign string, later []state.ModelVersion) bool {
+	if len(later) < 2 {
+		return false
+	}
+	successive := lists.Count(later, func(v state.ModelVersion) bool { return v.OutrankedBy[campaign] == "" })
+	return successive > 1 || later[len(later)-1].At-later[0].At > retrainedAfter.Microseconds()
 }
 
 // minSeals is the number of sealed versions that show how often a line is trained.

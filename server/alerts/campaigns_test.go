@@ -50,15 +50,26 @@ func TestAModelIsOverdueAfterMuchLongerThanUsual(t *testing.T) {
 	}
 }
 
-func TestTheEndOfAShortCampaignNeedsAttentionOnlyIfItWasALoop(t *testing.T) {
-	for _, c := range []struct {
-		rounds, laterModels int
-		want                time.Duration
+func TestTheEndOfAShortCampaignNeedsAttentionOnlyIfTrainingContinues(t *testing.T) {
+	model := state.ModelVersion{}
+	trial := state.ModelVersion{OutrankedBy: map[string]string{"c": "best"}}
+	nextNight := state.ModelVersion{OutrankedBy: trial.OutrankedBy, At: (24 * time.Hour).Microseconds()}
+
+	for name, c := range map[string]struct {
+		rounds int
+		later  []state.ModelVersion
+		want   time.Duration
 	}{
-		{1, 5, 0}, {2, 1, 0}, {2, 2, listAttendedFor}, {3, 0, 0}, {3, 1, listAttendedFor},
+		"one round is no loop":           {1, []state.ModelVersion{model, model}, 0},
+		"no model yet":                   {12, nil, 0},
+		"the model of the last round":    {12, []state.ModelVersion{model}, 0},
+		"a sweep on the last round":      {12, []state.ModelVersion{trial, model, trial}, 0},
+		"a further model":                {2, []state.ModelVersion{model, model}, listAttendedFor},
+		"a further trial, a night later": {2, []state.ModelVersion{model, nextNight}, listAttendedFor},
 	} {
-		if got := listEndedFor(&state.Campaign{Round: c.rounds}, time.Hour.Microseconds(), c.laterModels); got != c.want {
-			t.Errorf("%+v: got %v", c, got)
+		campaign := &state.Campaign{Campaign: &loop.Campaign{Name: "c"}, Round: c.rounds}
+		if got := listEndedFor(campaign, time.Hour.Microseconds(), c.later); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }

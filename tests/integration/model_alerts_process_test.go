@@ -211,6 +211,7 @@ func TestACampaignSaysWhatItCannotRepairAndWhenItHasEnded(t *testing.T) {
 	wantSummary(t, c.awaitRules(api.RuleGenerator)[0], "generator shapes of campaign c needs a change", "light=low", "50.0% of the real")
 	night(4)
 	night(5)
+	night(6) // training continues, although the campaign has ended
 	ended := c.awaitRules(api.RuleEnded)[0]
 	c.expect(strings.TrimPrefix(ended.Command, "hone "), 0)
 	c.awaitRules(api.RuleGenerator)
