@@ -27,8 +27,8 @@ import (
 // project's documents, runs none of its programs, and leaves its history alone.
 
 // Read finds or starts the project's server, and calls action. It waits while a short command is using the data.
-// With keep, a server that it has to start stays up until ctx ends.
-func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverURL string) error) error {
+// If keepAt is set, a server that it has to start listens on that address, and stays up until ctx ends.
+func Read(ctx context.Context, stderr io.Writer, keepAt string, action func(serverURL string) error) error {
 	if serverURL := RunningServer(); serverURL != "" {
 		return action(serverURL)
 	}
@@ -50,7 +50,7 @@ func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverUR
 	}
 
 	embedded.UnpublishAddress() // a killed run leaves its address
-	return onStoppedServer(ctx, stderr, keep, action)
+	return onStoppedServer(ctx, stderr, keepAt, action)
 }
 
 // RunningServer returns the URL of the project's server if another command runs it, and otherwise "".
@@ -75,15 +75,17 @@ func RunningServer() string {
 }
 
 // onStoppedServer starts the project's server for an action. The caller holds the project's lock.
-func onStoppedServer(parent context.Context, stderr io.Writer, keep bool, action func(serverURL string) error) error {
+func onStoppedServer(parent context.Context, stderr io.Writer, keepAt string, action func(serverURL string) error) error {
 	ctx, fail := context.WithCancelCause(parent)
 	defer fail(nil)
-	options := server.Options{Listen: embedded.AnyFreePort, Logger: slog.New(slog.DiscardHandler)}
+	options := server.Options{Listen: cmp.Or(keepAt, embedded.AnyFreePort), Logger: slog.New(slog.DiscardHandler)}
 	started, err := embedded.StartServer(ctx, options, fail)
 	if err != nil {
 		err = cmp.Or(context.Cause(ctx), err)
 	}
-	if errors.Is(err, loop.ErrConflict) {
+	conflict, isFieldError := errors.AsType[*loop.Error](err)
+	isPortTaken := isFieldError && conflict.Field == "--listen"
+	if errors.Is(err, loop.ErrConflict) && !isPortTaken {
 		return loop.Conflict("", "a server is using the project's data: pass its address as --server, or stop it (%v)", err)
 	}
 	if err != nil {
@@ -94,7 +96,7 @@ func onStoppedServer(parent context.Context, stderr io.Writer, keep bool, action
 	if err := settleExperiments(ctx, started.Client); err != nil {
 		return err
 	}
-	if err := action(started.URL); err != nil || !keep {
+	if err := action(started.URL); err != nil || keepAt == "" {
 		return err
 	}
 

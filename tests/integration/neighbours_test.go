@@ -24,6 +24,7 @@ import (
 	"hone/cmd/cli/cmdutil"
 	"hone/cmd/cli/demo"
 	"hone/examples/shapes"
+	"hone/internal/ports"
 	"hone/server"
 	"hone/server/report/reporttest"
 	"hone/tests/await"
@@ -218,12 +219,13 @@ func TestDemoSuggestions(t *testing.T) {
 
 	var script []string
 	isUp := make(chan struct{})
-	cmd := tinyDemoCommand(t, "--data", filepath.Join(t.TempDir(), "demo"))
+	address := ports.Reserve(t)
+	cmd := tinyDemoCommand(t, "--data", filepath.Join(t.TempDir(), "demo"), "--listen", address)
 	launch(t, t.ArtifactDir(), "demo", cmd, func(line string) {
 		if strings.HasPrefix(line, "   export ") || (script != nil && strings.HasPrefix(line, "   ")) {
 			script = append(script, line)
 		}
-		if strings.Contains(line, "stays up") {
+		if strings.Contains(line, "stays up on http://"+address) {
 			close(isUp)
 		}
 	})

@@ -6,12 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"hone/api"
 	"hone/cmd/cli/cmdutil"
+	"hone/internal/ports"
 	"hone/tests/await"
 	"hone/tests/long"
 )
@@ -70,7 +70,8 @@ func TestHoneOpenDeploysARollbackFromItsPageC51(t *testing.T) {
 	p.play(1, "first", api.NightPromoted, "first")
 	p.play(2, "second", api.NightPromoted, "second")
 
-	command := exec.Command(honeBinary(t), "open", "--no-browser")
+	address := ports.Reserve(t)
+	command := exec.Command(honeBinary(t), "open", "--no-browser", "--listen", address)
 	command.Dir = p.dir
 	command.Env = append(os.Environ(), "HONE_SERVER=")
 	open := launch(t, t.ArtifactDir(), "open", command, nil)
@@ -78,9 +79,8 @@ func TestHoneOpenDeploysARollbackFromItsPageC51(t *testing.T) {
 		await.For(t, text, func() error { return await.That(strings.Contains(endOfLog(open.log), text), endOfLog(open.log)) })
 	}
 	awaitLog("stays up")
-	server := regexp.MustCompile(`http://[\d.:]+`).FindString(endOfLog(open.log))
 
-	steerOnPage(t, server, api.LoopRollback, 2, 1)
+	steerOnPage(t, "http://"+address, api.LoopRollback, 2, 1)
 
 	awaitLog("the model in production is deployed")
 	p.requireFile("hone-results/production/model", "first")

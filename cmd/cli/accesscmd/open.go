@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -35,10 +34,12 @@ port adds no credentials, so other users of this machine gain nothing from it.
 
 Examples:
    hone open
-   hone open campaigns/loop`,
+   hone open campaigns/loop
+   hone open --no-browser --listen 127.0.0.1:8080`,
 		Flags: []cli.Flag{
 			flags.Bool("no-browser", "only print the address"),
-			flags.OptionalInt("port", "forward from this `PORT`, for example one that ssh -L reaches", "a free one"),
+			flags.OptionalString("listen", "serve a project's web UI, or forward to a cluster, on `HOST:PORT`", "a free port"),
+			flags.OptionalInt("port", "the same as --listen 127.0.0.1:`PORT`", "a free one"),
 		},
 		Action: open,
 	}
@@ -48,6 +49,11 @@ Examples:
 func open(ctx context.Context, cmd *cli.Command) error {
 	if cmd.NArg() > 1 {
 		return usage.Errorf("open takes at most one PATH, such as campaigns/loop")
+	}
+
+	address, err := cmdutil.LoopbackAddress(cmd)
+	if err != nil {
+		return err
 	}
 
 	page := "/" + strings.TrimLeft(cmd.Args().First(), "/")
@@ -79,10 +85,9 @@ func open(ctx context.Context, cmd *cli.Command) error {
 	}
 
 	// The browser would reject the cluster's certificate, so it connects through a proxy on this machine.
-	listener, err := new(net.ListenConfig).
-		Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(cmd.Int("port"))))
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
-		return fmt.Errorf("--port: %w", err)
+		return fmt.Errorf("--listen: %w", err)
 	}
 
 	if restricted, err := sameuser.Restrict(listener, ""); err == nil { // otherwise the sign-in code protects it

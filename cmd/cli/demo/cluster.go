@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/urfave/cli/v3"
+
 	"hone/api"
+	"hone/cmd/cli/cmdutil"
 	"hone/internal/lists"
 	"hone/internal/wait"
 )
@@ -21,17 +25,31 @@ type cluster struct {
 	client     *api.Client
 }
 
-func newCluster(executable, dir string, size int) *cluster {
+func newCluster(executable, dir, webAddress string, size int) *cluster {
 	c := &cluster{executable: executable}
 	first := filepath.Join(dir, "server")
 	for i := range size {
-		n := &node{name: fmt.Sprint("n", i+1), dir: first, lake: filepath.Join(first, "lake")}
+		n := &node{name: fmt.Sprint("n", i+1), dir: first, lake: filepath.Join(first, "lake"), listen: anyPort}
 		if i > 0 {
 			n.dir += "-" + n.name
 		}
 		c.nodes = append(c.nodes, n)
 	}
+	c.nodes[size-1].listen = webAddress // see webURL
 	return c
+}
+
+// webAddress returns the address for the web UI. It tries that first, because a coordinator reports only to its log.
+func webAddress(ctx context.Context, cmd *cli.Command) (string, error) {
+	address, err := cmdutil.LoopbackAddress(cmd)
+	if err != nil {
+		return "", err
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return "", fmt.Errorf("--listen: %w", err)
+	}
+	return address, listener.Close()
 }
 
 // start starts the nodes, and returns when all of them vote.
@@ -91,7 +109,7 @@ func (c *cluster) awaitSuccessor(ctx context.Context, killed *node) (successor *
 	return successor, err
 }
 
-// restart starts a killed node again, on new ports.
+// restart starts a killed node again, on new ports unless --listen has given it one.
 func (c *cluster) restart(ctx context.Context, killed *node) error {
 	others := lists.Filter(c.nodes, func(n *node) bool { return n != killed })
 	return killed.start(ctx, c.executable, urlsOf(others))

@@ -54,6 +54,7 @@ Examples:
 				DefaultText: "true, unless --output is json or yaml",
 			},
 			flags.OptionalString("data", "store all data in `DIR`, which must not exist", "a new temporary directory"),
+			flags.OptionalString("listen", "serve the web UI on `HOST:PORT`", "a free port"),
 			flags.Int("workers", 2, "number of workers to start"),
 			flags.Bool("verbose", "log the workers' progress and warnings"),
 		},
@@ -68,7 +69,13 @@ Examples:
 				return usage.Errorf("demo takes no arguments, got %q", cmd.Args().First())
 			}
 
+			listen, err := webAddress(ctx, cmd)
+			if err != nil {
+				return err
+			}
+
 			d := &demo{
+				listen:       listen,
 				seed:         cmd.Uint64("seed"),
 				coordinators: 3,
 				dir:          cmd.String("data"),
@@ -175,6 +182,7 @@ type demo struct {
 	world        shapes.World
 	keep         bool
 	dir          string
+	listen       string // the address of the web UI
 	coordinators int
 	workers      int
 	started      time.Time
@@ -197,7 +205,7 @@ func (d *demo) run(ctx context.Context) error {
 		return err
 	}
 
-	d.cluster = newCluster(executable, d.dir, d.coordinators)
+	d.cluster = newCluster(executable, d.dir, d.listen, d.coordinators)
 	err = d.cluster.start(ctx)
 	if err == nil {
 		d.client = d.cluster.client

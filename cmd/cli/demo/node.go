@@ -14,7 +14,7 @@ import (
 	"hone/server"
 )
 
-// nodeVariable makes hone demo act as one of the demo's coordinators.
+// nodeVariable makes hone demo act as one of the demo's coordinators. Its value is the address to listen on.
 const nodeVariable = "HONE_DEMO_NODE"
 
 // anyPort lets the kernel choose a free port.
@@ -23,7 +23,7 @@ const anyPort = "127.0.0.1:0"
 // node is a coordinator in a child process, which can be killed like a real one. It stops when its standard input is
 // closed, and so also when the demo is killed.
 type node struct {
-	name, dir, lake string
+	name, dir, lake, listen string
 
 	url     string
 	process *os.Process
@@ -44,7 +44,7 @@ func (n *node) start(ctx context.Context, executable string, join []string) erro
 
 	arguments := append([]string{"demo", n.name, n.dir, n.lake}, join...)
 	command := child.Command(context.WithoutCancel(ctx), executable, arguments...)
-	command.Env = append(command.Env, nodeVariable+"=1")
+	command.Env = append(command.Env, nodeVariable+"="+n.listen)
 	command.Stderr = log
 	input, inputErr := command.StdinPipe()
 	output, outputErr := command.StdoutPipe()
@@ -116,7 +116,7 @@ func runNode(ctx context.Context, arguments []string) error {
 	return server.Run(ctx, server.Options{
 		Dir:    arguments[1],
 		Lake:   arguments[2],
-		Listen: anyPort,
+		Listen: os.Getenv(nodeVariable),
 		Peers:  server.PeerOptions{Node: arguments[0], Join: arguments[3:], Clustered: true, Listen: anyPort},
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 		Ready:  func(url string) { fmt.Println(url) },

@@ -34,18 +34,27 @@ func usesProject(cmd *cli.Command) bool {
 }
 
 // Reading returns an action that runs on the project's data, unless a server is named. With keep, a server that it has
-// to start stays up until Ctrl-C, and meanwhile the promotions and rollbacks of its web UI take effect.
+// to start stays up at --listen until Ctrl-C, and meanwhile the promotions and rollbacks of its web UI take effect.
 func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
 	return func(ctx context.Context, cmd *cli.Command) error {
 		if !usesProject(cmd) {
 			return action(ctx, cmd)
 		}
 
+		var listen string
+		if keep {
+			address, err := cmdutil.LoopbackAddress(cmd)
+			if err != nil {
+				return err
+			}
+			listen = address
+		}
+
 		var deployer sync.WaitGroup
 		defer deployer.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		return runner.Read(ctx, cmd.ErrWriter, keep, func(serverURL string) error {
+		return runner.Read(ctx, cmd.ErrWriter, listen, func(serverURL string) error {
 			if keep {
 				deployer.Go(func() { deployRemoteActions(ctx, api.New(serverURL), cmd.ErrWriter) })
 			}
