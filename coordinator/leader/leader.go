@@ -46,7 +46,7 @@ type Leader struct {
 	slots    int
 	// gpuUsers maps the ID of each GPU to the first session that reported it.
 	gpuUsers map[string]*session
-	// disconnected lists the workers that disconnected while holding leases, oldest first. reconnectBy has the
+	// disconnected lists the workers that disconnected unexpectedly or with leases, oldest first. reconnectBy has the
 	// deadline of those that have not returned.
 	disconnected []absence
 	reconnectBy  map[string]time.Time

@@ -7,8 +7,8 @@ import (
 	"hone/internal/lists"
 )
 
-// LostWorker is a worker that has disconnected without returning its units, and has not reconnected. A worker that
-// shuts down in order returns them, so this one has crashed, or lost its machine or its network.
+// LostWorker is a worker that has disconnected without shutting down in order, and has not reconnected. An orderly
+// worker announces that it stops, and returns its units, so this one has crashed, or lost its machine or network.
 type LostWorker struct {
 	Name string
 	// At is when it disconnected.

@@ -31,6 +31,8 @@ type session struct {
 	// held none, which caps a new worker until its first verdict. idle means that the session is in Leader.idle.
 	requested, initialRequest int
 	idle                      bool
+	// isStopping means that the worker has cancelled its requests, as it does when it shuts down in order.
+	isStopping bool
 	// leased maps the worker's leased units to their lease times.
 	leased map[loop.Unit]time.Time
 	// kept are the units that could not be judged, which the worker keeps for redelivery, and since when; nil while
@@ -57,7 +59,7 @@ type session struct {
 	slotTime loop.SlotTime
 }
 
-// absence is a disconnected worker and the time until which it keeps its leases.
+// absence is a disconnected worker and the time until which it keeps its leases, and does not count as lost.
 type absence struct {
 	worker string
 	until  time.Time
@@ -101,7 +103,7 @@ func (l *Leader) Join(s *state.State, id string, w loop.Worker, now time.Time) {
 }
 
 // Leave ends a session and returns its worker's name; ok is false if it had already ended. The worker's units are
-// requeued after the reconnect window.
+// requeued after the reconnect window. It then counts as lost, unless it left in order.
 func (l *Leader) Leave(s *state.State, id string, now time.Time) (worker string, ok bool) {
 	sess := l.sessions[id]
 	if sess == nil {
@@ -109,13 +111,18 @@ func (l *Leader) Leave(s *state.State, id string, now time.Time) (worker string,
 	}
 
 	l.endSession(s, sess, now)
-	if l.schedule.HasUndelivered(sess.worker.Name) {
+	hasUnits := l.schedule.HasUndelivered(sess.worker.Name)
+	if !hasUnits {
+		l.schedule.Leave(sess.worker.Name, now)
+		l.wants.Dispatch = true
+	}
+
+	wasDrained := sess.steered.To == state.WorkerDraining && sess.steered.Blocks(sess.worker.Process)
+	wasExpected := sess.isStopping || wasDrained
+	if hasUnits || !wasExpected {
 		entry := absence{sess.worker.Name, now.Add(l.options.ReconnectWindow), sess.worker.Pool.Preemptions > 0}
 		l.disconnected = append(l.disconnected, entry)
 		l.reconnectBy[entry.worker] = entry.until
-	} else {
-		l.schedule.Leave(sess.worker.Name, now)
-		l.wants.Dispatch = true
 	}
 	return sess.worker.Name, true
 }
@@ -147,7 +154,8 @@ func (l *Leader) RequestUnits(id string, free int, now time.Time) (out Assignmen
 	}
 
 	out.Worker = sess.worker.Name
-	if free == 0 {
+	sess.isStopping = free == 0
+	if sess.isStopping {
 		sess.requested = 0
 		return out, true
 	}

@@ -110,12 +110,22 @@ func TestACampaignSaysWhichWorkerItLacks(t *testing.T) {
 	}
 }
 
-func TestAWorkerThatVanishesWithItsUnitsNeedsAttention(t *testing.T) {
+func TestAWorkerThatVanishesNeedsAttention(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)
 		w.Join("stays")
-		w.Coord.Leave(w.Join("idle"), nil)
-		for _, name := range []string{"returns", "dismissed", "gone"} {
+		w.Coord.Leave(w.Join("dismissed"), nil) // it is idle
+
+		orderly := w.Join("orderly")
+		if err := w.Coord.Ask(orderly, 0); err != nil {
+			t.Fatal(err)
+		}
+		w.Coord.Leave(orderly, nil)
+		drained := w.Join("drained")
+		w.Must("POST", "/v1/workers/drained/drain", "")
+		w.Coord.Leave(drained, nil)
+
+		for _, name := range []string{"returns", "gone"} {
 			session := w.Join(name)
 			w.Next(session, 1)
 			w.Coord.Leave(session, nil)
