@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"time"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -20,6 +21,14 @@ type Selection struct {
 	Where   []string `query:"where,explode" maxItems:"64" example:"light=low" doc:"Only this slice: FACTOR=LEVEL, once per factor. A level may be a range, FIRST..LAST"`
 	AtLeast uint64   `query:"at_least" hidden:"true"`
 }
+
+// Age is part of a summary that may come from the cache.
+type Age struct {
+	AgeSeconds int `json:"age_seconds,omitempty" doc:"How long ago the summary was computed, if it lacks later changes. Omitted if it is current"`
+}
+
+// SetAge records that the summary is outdated, and was computed that long ago.
+func (a *Age) SetAge(age time.Duration) { a.AgeSeconds = max(1, int(age.Seconds())) }
 
 // Where converts a slice, given as the level of each factor, to the form of [Selection].Where.
 func Where(slice map[string]string) (where []string) {
@@ -67,6 +76,7 @@ type Rates struct {
 	Series   []RateSeries `json:"series" doc:"The committed samples by level, in the space's order. Beyond ten levels, the rarest are summed as (other)"`
 	Rejected []int64      `json:"rejected" doc:"The rejected attempts in each step"`
 	Sequence uint64       `json:"sequence"`
+	Age
 }
 
 // RateSeries counts the samples of one level.
@@ -93,6 +103,7 @@ type PassRate struct {
 type PassRates struct {
 	Gates    []PassRate `json:"gates" doc:"By descending rejections. An attempt counts against the first gate that rejects it"`
 	Sequence uint64     `json:"sequence"`
+	Age
 }
 
 // PassRates returns the pass rate of each of a campaign's gates.
@@ -121,6 +132,7 @@ type Coverage struct {
 	OtherRows    int         `json:"other_rows,omitempty" doc:"The number of levels in the row (other)"`
 	OtherColumns int         `json:"other_columns,omitempty" doc:"The number of levels in the column (other)"`
 	Pages        int         `json:"pages" doc:"The number of pages of levels"`
+	Age
 }
 
 // Covered is a cell of a coverage map. It counts the samples of one pair of levels.
@@ -180,6 +192,7 @@ type Accuracy struct {
 	Slices   []SliceCurves `json:"slices" doc:"Overall first; then the requested slice, or else up to twelve that the exam pins or the campaign has boosted"`
 	Model    string        `json:"model,omitempty" doc:"The newest model version with outcomes on real examples, which real and synthetic refer to"`
 	Sequence uint64        `json:"sequence"`
+	Age
 }
 
 // PairedRun compares a campaign's model with its control's, for one training seed.

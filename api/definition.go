@@ -30,6 +30,8 @@ type Definition struct {
 	// PrivateTo and CameraSpace are set only for a space.
 	PrivateTo   string `json:"private_to,omitempty" doc:"The owner to whom the space is private, by its document or by real data"`
 	CameraSpace string `json:"camera_space,omitempty" doc:"The name for this space with a fitted camera, if an unrelated space has taken NAME_camera"`
+
+	Canary *Canary `json:"canary,omitempty" doc:"For a policy: its present canary. Pins and bans cannot be changed while it has one"`
 }
 
 // Defined names a space or policy in a list.

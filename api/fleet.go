@@ -56,7 +56,7 @@ type Worker struct {
 // AbsentWorker is a worker that is not connected, and that was lost or is held, or both.
 type AbsentWorker struct {
 	Name string `json:"name"`
-	Lost string `json:"lost,omitempty" format:"date-time" doc:"When it disconnected without returning its units. The leader remembers that for an hour, or until a user releases the worker"`
+	Lost string `json:"lost,omitempty" format:"date-time" doc:"When it disconnected without shutting down in order. The leader remembers that for an hour, or until a user releases the worker"`
 	Held string `json:"held,omitempty" format:"date-time" doc:"Since when it is held"`
 	Why  string `json:"why,omitempty" doc:"The reason for the hold, and the user who set it, if any"`
 }

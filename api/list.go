@@ -41,6 +41,7 @@ type CampaignProgress struct {
 	Cost     Cost    `json:"cost" doc:"What the workers have metered so far"`
 	Money    float64 `json:"money,omitempty" doc:"The spending limit. Omitted if unlimited"`
 	Waiting  string  `json:"waiting,omitempty" doc:"What the campaign is waiting for, if anything"`
+	Canary   *Canary `json:"canary,omitempty" doc:"As in Campaign"`
 }
 
 // CampaignTotals sums over all campaigns, whatever the query selects.
@@ -97,6 +98,8 @@ type FleetTotals struct {
 	GPUs        int      `json:"gpus"`
 	Utilisation *float64 `json:"gpu_utilisation,omitempty" doc:"The mean over the GPUs that report it, from 0 to 1"`
 	Rate        float64  `json:"samples_per_second" doc:"Commits in the last minute"`
+
+	Time loop.SlotTime `json:"slot_seconds,omitzero" required:"false" doc:"Where the time of the workers' slots has gone since each worker started"`
 }
 
 // Fleet is the response to GET /v1/fleet.

@@ -76,6 +76,11 @@ type Decision struct {
 	TiltMoved   []TargetMove          `json:"tilt_moved,omitempty" doc:"The drawing probabilities that the photographs moved most"`
 
 	SpaceChanges []decide.PolicyChange `json:"space_changes,omitempty" doc:"How the space differs from the previous round's, if it does in more than its target"`
+
+	Policy     string   `json:"policy,omitempty" example:"careful" doc:"The name of the policy, to which policy_version and the canary's refer"`
+	Models     []string `json:"models,omitempty" example:"net@3" doc:"The newest version of each model line in the evidence. Of a sweep, that is the trial that steers"`
+	Generators []string `json:"generators,omitempty" example:"shapes@2" doc:"With the parameter generators: the releases that made the round's committed samples, earliest first"`
+	Offered    []string `json:"offered_generators,omitempty" example:"shapes@2" doc:"In a preview: the release that the campaign pins, or else those that the connected workers have"`
 }
 
 // FollowedPhotographs lists the versions of a dataset that a round has compared its samples with.
@@ -394,6 +399,11 @@ func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Du
 			return round, err
 		}
 	}
+}
+
+// RoundWithGenerators is like [Client.Round] without a wait, and also fills in [Decision].Generators, which takes a query.
+func (c *Client) RoundWithGenerators(ctx context.Context, campaign string, n int) (Round, error) {
+	return get[Round](ctx, c, roundPath(campaign, n), url.Values{"generators": {"true"}})
 }
 
 // CanonicalRound returns the canonical bytes of a decision: the encoding that a replay must reproduce exactly (I4).

@@ -321,6 +321,10 @@ func TestAttention(t *testing.T) {
 
 		w.Campaign(coordinatortest.OneRound + "decide: propose\n")
 		expect("Campaign c waits for the approval of round 1.")
+		w.Rule("reject", w.Proposal(), "ann", "")
+		expect("Campaign c waits for new evidence or another proposal, because round 1 was rejected by ann: because.")
+		w.Must("POST", "/v1/campaigns/c/propose", "")
+		expect("Campaign c waits for the approval of round 1.")
 		w.Rule("approve", w.Proposal(), "ann", "")
 		expect("Campaign c is stalled: no connected worker has generator shapes.")
 		w.Steer("deadline", `{"deadline":"`+time.Now().Add(time.Second).Format(time.RFC3339)+`"}`)

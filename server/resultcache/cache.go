@@ -40,7 +40,9 @@ type Revision struct {
 	// Inputs summarises the part of the state that the result depends on. Sequence is the state's log position.
 	Inputs   string
 	Sequence uint64
-	slowly   bool
+	// Settled says that Inputs are not expected to change soon. An outdated result is then refreshed at once.
+	Settled bool
+	slowly  bool
 }
 
 // Slowly returns the revision for a result that changes little from one refresh to the next, such as a running total.
@@ -135,6 +137,7 @@ func (c *Cache) choose(
 //	none, or from before atLeast            no            yes
 //	same Inputs and Sequence                yes           no
 //	same Inputs, younger than recheckAfter  yes           no: Inputs is trusted for that long
+//	other Inputs, which are Settled         for a while   yes
 //	any other, or an error                  for a while   once its age reaches the interval
 //
 // For example, a result that took 2 s has an interval of 20 s. After its inputs change, it is usable until 20 + 2 +
@@ -156,7 +159,8 @@ func (s *slot) revalidate(revision Revision, atLeast uint64) (usable, refreshDue
 	if revision.slowly {
 		interval *= 2
 	}
-	return time.Since(s.validAt) < interval+cached.duration+staleGrace, changed && age >= interval
+	hasSettled := revision.Settled && cached.Inputs != revision.Inputs
+	return time.Since(s.validAt) < interval+cached.duration+staleGrace, hasSettled || (changed && age >= interval)
 }
 
 // slot returns a key's slot. To make room for a new one, it drops the least recently used.

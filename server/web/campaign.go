@@ -74,7 +74,9 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	}
 	v.Throughput.load(loader, func(ctx context.Context) (throughput, error) {
 		rates, err := r.API.Rates(ctx, f.Name, api.RatesOptions{By: r.query("by"), Window: r.query("window")})
-		return newThroughput(&rates), err
+		chart := newThroughput(&rates)
+		chart.Age = rates.Age
+		return chart, err
 	})
 	v.Gates.load(loader, func(ctx context.Context) (api.PassRates, error) {
 		return r.API.PassRates(ctx, f.Name, api.Selection{})
@@ -83,6 +85,7 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	v.Coverage.load(loader, f.coverage)
 	v.Accuracy.load(loader, f.accuracy)
 	v.Baselines.load(r, loader, api.CampaignSummary{Name: f.Name, Membership: f.Membership})
+	v.Mixture.loadReleases(f, loader)
 	v.Tilt = f.tilt(v.Mixture)
 	loader.wait()
 

@@ -20,6 +20,7 @@ type throughput struct {
 	Span      time.Duration
 	End       time.Time
 	Series    []series
+	api.Age
 }
 
 // series is one colour of the chart.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"hone/loop"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/server/report/describe"
 	"hone/server/resultcache"
 )
 
@@ -48,6 +50,9 @@ type proposal struct {
 	Remarks []string
 	Actions []form
 }
+
+// Origin names the policy versions and the models behind the round, and the releases that could generate it.
+func (p proposal) Origin() string { return describe.Origin(p.Decision) }
 
 type shareChange struct {
 	api.ShareChange
@@ -103,15 +108,16 @@ func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 // proposal loads the preview of the next round. Its forms carry the digest of what it shows.
 func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	// The preview is cached until its key or its revision changes. A dry run is outdated by any change of the state. A
-	// waiting proposal is identified by its serial number in the key, so its revision has no inputs.
+	// waiting proposal is identified by its serial number in the key, so only the releases on the workers outdate it.
 	revision := revisionAt(f.Sequence)
 	serial := 0
 	if f.Proposed() { // a proposal depends on nothing else in the state, apart from the estimate of its cost
-		revision = resultcache.Revision{Sequence: f.Sequence}
+		revision = resultcache.Revision{Inputs: f.workerReleases(ctx), Sequence: f.Sequence}
 		serial = f.Proposal.Serial
 	}
 
-	preview, err := cached(ctx, f.r, revision, []any{f.Name, f.Round, f.Version, serial},
+	canary := *cmp.Or(f.Canary, new(api.Canary))
+	preview, err := cached(ctx, f.r, revision, []any{f.Name, f.Round, f.Version, serial, canary},
 		func(ctx context.Context) (api.Preview, error) {
 			preview, err := f.r.API.PreviewRound(ctx, f.Name, f.Round+1)
 			if err == nil && f.Proposed() && preview.Digest != f.Proposal.Digest {
@@ -127,15 +133,16 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	view := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts)}
 	view.Remarks = remarks(preview.Decision, f.control() != "")
 
+	parts := describe.Parts(preview.Decision)
 	canDecide := f.CanTune && f.Proposed() && preview.Void == "" // Void says why a proposal can no longer be opened
 	for _, change := range lists.Head(preview.Slices, maxParts) {
 		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice)}
-		component := lists.Find(preview.Decision.Components, func(c *api.Component) bool {
-			return c.Domain == sample.Train.String() && slices.Contains(change.Components, c.Number)
-		})
-		if component != nil {
-			row.Why = f.explain(component, preview.Decision)
-		} else if change.To <= 0 {
+		for i := range parts {
+			if slices.Contains(change.Components, parts[i].Number) {
+				row.Why = f.addReason(row.Why, &parts[i], preview.Decision)
+			}
+		}
+		if row.Why == "" && change.To <= 0 {
 			row.Why = "No longer boosted."
 		}
 
@@ -169,10 +176,21 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 		approve := f.rulingForm(&preview, "approve", "Approve")
 		approve.Tone = "primary"
 		approve.Text = "It opens exactly as shown, with " +
-			plural(float64(preview.Price.Training), "training sample") + "."
+			plural(float64(preview.Price.Training), "training sample") + ". " + view.Origin()
 		view.Actions = []form{onSlice(f.shareForm(&preview, "new", "Amend"), nil), reject, approve}
 	}
 	return view, nil
+}
+
+// workerReleases returns a text that changes with the releases on the first workers that have the campaign's generator.
+func (f *campaignFrame) workerReleases(ctx context.Context) string {
+	// After an error, the preview is only computed once more.
+	fleet, _ := f.r.API.Fleet(ctx, "", api.ListQuery{Search: f.Generator, Sort: "name", Limit: pageSize})
+	var releases []string
+	for _, w := range fleet.Workers {
+		releases = append(releases, w.Generators...)
+	}
+	return fmt.Sprint(lists.SortedKeys(lists.Set(releases)))
 }
 
 // rulingForm returns a form that acts on a proposal only if it is still the one that was previewed. Reason adds the
@@ -286,6 +304,9 @@ var (
 		return r.API.ApproveRound(r.Context(), r.PathValue("name"), round, rule)
 	})
 	rejectRound = rulingAction("rejected", func(r *request, round int, rule api.Rule) (api.Proposal, error) {
+		if rule.Reason == "" {
+			return api.Proposal{}, invalid.Errorf("reason", "a rejection needs a reason").WithRemedy("say what should change")
+		}
 		return r.API.RejectRound(r.Context(), r.PathValue("name"), round, rule)
 	})
 	amendRound = rulingAction("amended, and waits for approval", sendAmendment)

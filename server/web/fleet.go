@@ -8,6 +8,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/report/describe"
 )
 
 // rowGPUs is how many GPUs a row of the list shows.
@@ -22,6 +23,7 @@ const (
 // fleetView is the page of all workers and gate machines.
 type fleetView struct {
 	Totals  api.FleetTotals
+	Time    []timeSegment
 	Subsets []link
 	Workers []workerRow
 	Pager   pager
@@ -44,6 +46,28 @@ type workerRow struct {
 	MoreGPUs    int
 	Actions     []form
 	GateMachine bool
+	// Spent divides the time of its slots. IsUnknown means that the leader has no record of the name.
+	Spent     []timeSegment
+	IsUnknown bool
+}
+
+// timeSegment is a part of the bar that shows where the time of slots goes. Start is the sum of the earlier shares.
+type timeSegment struct {
+	describe.TimeShare
+	Start float64
+	Class string
+}
+
+// timeClasses are the colours of the states of [describe.SlotTime]. Waiting for work is grey.
+var timeClasses = []string{"series0", "series1", "rejected", "series3", "series2"}
+
+func timeSegments(t *loop.SlotTime) (segments []timeSegment) {
+	start := 0.0
+	for i, share := range describe.SlotTime(t) {
+		segments = append(segments, timeSegment{TimeShare: share, Start: start, Class: timeClasses[i]})
+		start += share.Share
+	}
+	return segments
 }
 
 // gpuTile is a GPU's last reading. Values that it does not report are nil.
@@ -78,7 +102,7 @@ func loadFleet(r *request) (page, error) {
 	}
 
 	totals := fleet.Totals
-	v := fleetView{Totals: totals, Pager: r.pager(pageSize, fleet.Total), Pool: gates.Pool}
+	v := fleetView{Totals: totals, Time: timeSegments(&totals.Time), Pager: r.pager(pageSize, fleet.Total), Pool: gates.Pool}
 	v.Subsets = r.segments("only",
 		link{Text: "All", Count: totals.Workers},
 		link{Text: "Unhealthy", URL: api.WorkersUnhealthy, Count: totals.Unhealthy},
@@ -130,6 +154,10 @@ func loadWorker(r *request) (page, error) {
 	// A name that is not that of a connected worker may be that of a gate machine, which can be held too.
 	if w.Connected == "" {
 		row.Status = badge{Text: "not connected"}
+		row.IsUnknown = err != nil
+		if row.IsUnknown {
+			row.Status.Text = "unknown"
+		}
 		gates, _ := r.API.GateList(r.Context()) // on an error, keep the worker's page
 		m, ok := lists.First(gates.Pool.Machines, func(m api.GateMachine) bool { return m.Name == name })
 		if ok {
@@ -173,6 +201,7 @@ func workerURL(name string) string { return "/fleet/" + url.PathEscape(name) }
 // idleness.
 func newWorkerRow(w api.FleetWorker) workerRow {
 	row := workerRow{FleetWorker: w, URL: workerURL(w.Name), Status: standingBadge(w.Standing), Note: w.Why}
+	row.Spent = timeSegments(&w.Time)
 	for _, c := range w.Cards {
 		tile := gpuTile{Card: c, Problem: api.GPUProblem(&c)}
 		if c.Busy >= 0 { // a value that the GPU does not report is -1

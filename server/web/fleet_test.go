@@ -93,7 +93,18 @@ func TestAHeldGateMachineHasAPage(t *testing.T) {
 	expect(t, visit(h, "/fleet/cpu-1", nil), http.StatusOK, "Gate machine", "cpu-1/release")
 }
 
-func TestAWorkerThatHasStoppedIsNotConnected(t *testing.T) {
+func TestAWorkerWithoutARecordIsUnknown(t *testing.T) {
 	h, _ := newUI(nil)
-	expect(t, visit(h, "/fleet/w", nil), http.StatusOK, "not connected", "!connected since", "!/fleet/w/")
+	expect(t, visit(h, "/fleet/w", nil), http.StatusOK, ">unknown<", "!not connected", "!connected since", "!/fleet/w/")
+}
+
+func TestTheFleetShowsWhereTheTimeGoes(t *testing.T) {
+	worker := api.FleetWorker{Name: "w", Connected: "2030-01-01T00:00:00Z", Time: loop.SlotTime{Generating: 60, Loading: 10, Uploads: 30}}
+	h, _ := newUI(map[string]any{
+		"GET /v1/gates":     api.GateList{},
+		"GET /v1/workers/w": worker,
+		"GET /v1/fleet":     api.Fleet{Workers: []api.FleetWorker{worker}, Totals: api.FleetTotals{Time: loop.SlotTime{Generating: 60, Work: 140}}},
+	})
+	expect(t, visit(h, "/fleet", nil), http.StatusOK, "waiting for work <b>70%", "60% generating, 10% loading")
+	expect(t, visit(h, "/fleet/w", nil), http.StatusOK, "generating <b>60%", "waiting for uploads <b>30%", `x="0.700"`)
 }

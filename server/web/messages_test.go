@@ -110,7 +110,7 @@ func TestEachRowOfAProposalHasTheReasonOfItsComponent(t *testing.T) {
 
 	w := visit(h, "/campaigns/c/decisions?wait=1", nil)
 
-	expect(t, w, http.StatusOK, `the steered part<span class="note">The model is weak on rare levels.`)
+	expect(t, w, http.StatusOK, `the steered part<span class="note lines">The model is weak on rare levels.`)
 }
 
 func TestACampaignsCountsAreExactAndIncludeEvaluation(t *testing.T) {

@@ -2,15 +2,16 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/roundnote"
-	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/server/report/describe"
 )
@@ -34,9 +35,12 @@ type mixture struct {
 	Omitted        int          // the parts beyond maxParts
 	Floored        []levelShift // the levels that are rare in the target, and that the policy raises
 	Remarks        []string     // set by the caller: see remarks
+	// Releases are those of the generator that made the round's samples. See [mixture.loadReleases].
+	Releases deferred[[]string]
 }
 
-// mixturePart combines the components of a mixture that have the same slice. quota_by and canaries create several.
+// mixturePart combines the components of a mixture that have the same slice. quota_by and canaries create several. In a
+// round with a canary, Why has a line for each arm.
 type mixturePart struct {
 	Name, URL, Why string
 	Slice          map[string]string
@@ -78,6 +82,31 @@ func (f *campaignFrame) mixture() (*mixture, error) {
 	return m, nil
 }
 
+// loadReleases starts loading m.Releases. m may be nil.
+func (m *mixture) loadReleases(f *campaignFrame, loader *deferredLoader) {
+	if m == nil {
+		return
+	}
+
+	// The key changes when the campaign stops generating, so that the final list is not delayed.
+	key := []any{"releases", f.Name, f.Seed, m.Round, f.State, f.Wait.Code}
+	m.Releases.load(loader, func(ctx context.Context) ([]string, error) {
+		return cached(ctx, f.r, revisionAt(f.Sequence), key, func(ctx context.Context) ([]string, error) {
+			round, err := f.r.API.RoundWithGenerators(ctx, f.Name, m.Round)
+			return cmp.Or(round.Decision, new(api.Decision)).Generators, err
+		})
+	})
+}
+
+// Origin names the round's policy versions and models, and the releases of its generator once they have loaded.
+func (m *mixture) Origin() string {
+	d := *m.Decision // the cache shares the original
+	if m.Releases.Value != nil {
+		d.Generators = *m.Releases.Value
+	}
+	return describe.Origin(&d)
+}
+
 // Ranges describes the advice on the ranges of the space, or returns nil if there is none.
 func (m *mixture) Ranges() *describe.Document { return describe.Advice(m.Advice, math.MaxInt) }
 
@@ -89,35 +118,22 @@ func (m *mixture) RecentPhotographs() *describe.Document { return describe.Photo
 
 // OnlyTilted reports whether the round is a tilted base and nothing else, so that its parts say nothing.
 func (m *mixture) OnlyTilted() bool {
-	return m.Tilt != nil && len(m.Parts) == 1 && len(m.Parts[0].Slice) == 0
+	return m.Tilt != nil && m.Canary == nil && len(m.Parts) == 1 && len(m.Parts[0].Slice) == 0
 }
 
 // parts lists a decision's training components by slice: those of the whole space first, and then by descending share.
 func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 	indexByName := map[string]int{}
-	for i := range d.Components {
-		c := &d.Components[i]
-		if c.Domain != sample.Train.String() {
-			continue
+	for _, c := range describe.Parts(d) {
+		if _, listed := indexByName[c.Name]; !listed {
+			indexByName[c.Name] = len(parts)
+			parts = append(parts, mixturePart{Name: c.Name, URL: f.SliceURL(c.Slice), Slice: c.Slice})
 		}
 
-		name := c.Name
-		if isNamedByQuotaLevel(c) {
-			name = sliceName(c.Slice) // so that the components of one slice merge
-		}
-
-		if _, listed := indexByName[name]; !listed {
-			indexByName[name] = len(parts)
-			parts = append(parts, mixturePart{
-				Name:  name,
-				URL:   f.SliceURL(c.Slice),
-				Slice: c.Slice,
-				Why:   f.explain(c, d),
-			})
-		}
-
-		parts[indexByName[name]].Share += c.Share
-		parts[indexByName[name]].Samples += c.Quota
+		part := &parts[indexByName[c.Name]]
+		part.Share += c.Share
+		part.Samples += c.Quota
+		part.Why = f.addReason(part.Why, &c, d)
 	}
 
 	slices.SortStableFunc(parts, func(a, b mixturePart) int {
@@ -127,21 +143,31 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 	return parts
 }
 
-// isNamedByQuotaLevel reports whether a component's name includes a level of quota_by. That setting gives each level of
-// a factor an exact quota, by splitting a slice into one component per level.
-func isNamedByQuotaLevel(c *api.Component) bool {
-	listsScenarios := c.Rows > 0 || len(c.Positions) > 0
-	namedAfterSignal := c.Name == cmp.Or(c.Signal, c.Over)
-	return len(c.By) > 0 && !c.Replay && !listsScenarios && !namedAfterSignal
+// addReason adds a component's reason to those of its slice. With a canary, each arm has its own reason and figures.
+func (f *campaignFrame) addReason(reasons string, c *api.Component, d *api.Decision) string {
+	if d.Canary == nil {
+		return cmp.Or(reasons, f.explain(c, d))
+	}
+
+	arm := "Policy " + humanize.Versioned(d.Policy, d.PolicyVersion)
+	if c.Canary {
+		arm = "Canary " + humanize.Versioned(d.Policy, d.Canary.PolicyVersion)
+	}
+	return strings.TrimSpace(reasons + "\n" + arm + ", " + plural(float64(c.Quota), "sample") + ". " + f.explain(c, d))
 }
 
 // explain returns a sentence that says why a round has a component.
 func (f *campaignFrame) explain(c *api.Component, d *api.Decision) string {
+	isTilted := d.Tilt != nil
+	if c.Canary && d.Canary != nil {
+		isTilted = d.Canary.Tilt != nil
+	}
+
 	switch {
 	case len(c.Positions) > 0:
 		return "These scenarios were submitted."
 	case c.Reason != nil:
-		return trimSliceName(c.Name, c.Reason.Sentence)
+		return trimSliceName(c.Name, describe.Reason(c))
 	case f.Policy == "":
 		return "Requested in the campaign's document."
 	case c.Replay:
@@ -150,7 +176,7 @@ func (f *campaignFrame) explain(c *api.Component, d *api.Decision) string {
 		return "One sample for each of " + plural(float64(c.Rows), "combination") + " of levels."
 	case c.Over == string(space.OverCurriculum):
 		return "Drawn from the whole space, with larger shares for the levels that the evidence favours."
-	case len(c.Slice) == 0 && d.Tilt != nil:
+	case len(c.Slice) == 0 && isTilted:
 		return "The base: drawn from the whole space, and tilted by the sample scores: levels whose samples score high get larger shares."
 	case len(c.Slice) == 0:
 		return "The base: drawn from the whole space."
@@ -182,7 +208,17 @@ func remarks(d *api.Decision, hasControl bool) (out []string) {
 			out = append(out, m.Sentence)
 		}
 	}
-	return lists.Head(out, maxNotes)
+	out = lists.Head(out, maxNotes)
+
+	if c := d.Canary; c != nil {
+		arm := api.Decision{Notes: c.Notes, CodedNotes: c.CodedNotes, Tilt: c.Tilt, Memory: c.Memory}
+		for _, remark := range remarks(&arm, hasControl) {
+			if !slices.Contains(out, remark) {
+				out = append(out, "In the canary's arm: "+remark)
+			}
+		}
+	}
+	return out
 }
 
 // flooredLevels lists the levels that the policy's floor (a minimum share) raises above their target.

@@ -62,7 +62,8 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	}
 
 	view := &overrides{Definition: latest, IsBuiltIn: spec.BuiltInPolicy(name) != ""}
-	view.CanEdit = !view.IsBuiltIn && r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)
+	isEditable := !view.IsBuiltIn && latest.Canary == nil // an edit would end a canary, and so is refused
+	view.CanEdit = isEditable && r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)
 	today := int(time.Now().Unix() / (24 * 60 * 60))
 	add := func(list []space.Override, kind badge, noun string) {
 		view.Omitted += max(0, len(list)-maxRowForms)

@@ -48,6 +48,7 @@ type campaignRow struct {
 	// Tone is that of its progress bar, and ETATone that of its estimate.
 	Tone, ETATone string
 	Accuracy      deferred[accuracyChart]
+	AccuracyAge   int // in seconds; 0 if it is current
 	// Loop is the nightly loop whose samples the campaign makes, or nil. Its figure replaces Accuracy, which follows the
 	// newest model even if that was refused.
 	Loop *api.LoopSummary
@@ -126,6 +127,7 @@ func (r *request) loadAccuracies(loader *deferredLoader, rows []campaignRow) {
 			if err == nil {
 				c.Figure = report.KeyFigures(curves.Slices).Overall
 				c.Against = curves.Control
+				rows[i].AccuracyAge = curves.AgeSeconds
 			}
 			return c, err
 		})

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"encoding/json"
 	"fmt"
 	"image/png"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/loop"
 )
 
 // checkDashboardRoutes compares the summaries of the finished campaign three, and of the empty campaign none, with what
@@ -113,5 +115,20 @@ func checkDashboardRoutes(t *testing.T, c *crew) {
 	}
 	if empty, err := c.client.Coverage(c.ctx, "none", api.CoverageOptions{}); err != nil || empty.Rows == empty.Columns || empty.Cells[0][0].Made != 0 {
 		t.Errorf("%+v, %v", empty, err)
+	}
+
+	// A withdrawn sample leaves even the cached list at once.
+	isListed := func() bool {
+		response, err := http.Get(c.server + "/v1/campaigns/three/samples?where=light%3Dday&consistency=stale")
+		noError(t, err)
+		defer response.Body.Close()
+		var page api.SampleList
+		noError(t, json.NewDecoder(response.Body).Decode(&page))
+		return page.Samples[0].Sample == listed[0].Sample
+	}
+	wasListed := isListed()
+	_, err = c.client.Withdraw(c.ctx, api.Withdraw{Digests: []loop.Digest{listed[0].Digest}, Reason: "blurred"})
+	if err != nil || !wasListed || isListed() {
+		t.Errorf("listed before: %t; after its withdrawal: %t, %v", wasListed, isListed(), err)
 	}
 }

@@ -148,6 +148,8 @@ func TestCanaryByCommands(t *testing.T) {
 		typed{"campaign show c", 0, []string{"policy careful@3", "policy set to careful@3 by bob (more)"}},
 		typed{"policy rollback " + careful + " --reason less", 0, []string{"campaign c switches from careful@3 to careful@4"}},
 		typed{"policy history careful", 0, []string{"rollback to 1: strategy uniform → target"}},
+		typed{"round explain c 2", 0, []string{"The canary careful@2 decided 50.0% of this round", "and policy careful@1 the rest.",
+			"Its newest evidence is from model net@1.", "Generator shapes@2 made its samples."}},
 	)
 
 	// A sample's lineage names the version that decided its arm, whatever the campaign uses today.

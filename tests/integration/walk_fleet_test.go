@@ -27,7 +27,7 @@ var fleetEvents = []walkEvent{
 	{
 		name:   "its release",
 		happen: func(w *walk) { output[api.Worker](w, "worker", "release", "w1") },
-		shows:  map[string][]string{"/fleet/w1": {"not connected", "!Release", "!Held"}},
+		shows:  map[string][]string{"/fleet/w1": {"unknown", "!Release", "!Held"}},
 	},
 	{
 		name: "a lost worker",
@@ -52,7 +52,7 @@ var fleetEvents = []walkEvent{
 			w.awaitStatus("the loss", func(s api.Status) bool { return len(s.Absent) == 1 })
 		},
 		shows: map[string][]string{
-			"/#attention":    {"1 worker disconnected while generating, and did not return: w2"},
+			"/#attention":    {"1 worker disconnected without shutting down, and did not return: w2"},
 			"/#worker-total": {"1 lost"},
 			"/fleet/w2":      {"not connected", "Lost at"},
 		},

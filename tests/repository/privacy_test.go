@@ -40,6 +40,7 @@ var seesEverything = map[string]string{
 	"server/httpapi/datasets/reuse.go":                     "SQL on campaigns from the caller's view",
 	"server/httpapi/campaigns/forecast.go":                 "SQL on a campaign from the caller's view",
 	"server/httpapi/campaigns/spending.go":                 "SQL on a campaign from the caller's view",
+	"server/httpapi/campaigns/round_origin.go":             "SQL on a campaign from the caller's view",
 	"server/httpapi/datasets/licences.go":                  "SQL on campaigns from the caller's view",
 
 	"server/httpapi/spaces/drift_alerts.go:DriftAlerts": "serves no request; an alert names only its own space",

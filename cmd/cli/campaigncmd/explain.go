@@ -62,6 +62,8 @@ func explain(w io.Writer, r *api.Round) {
 		fmt.Fprintln(w)
 	}
 
+	cmdutil.Paragraph(w, "", describe.Origin(decision))
+
 	// The trust region limits how far the shares move from those of the previous round. Step is the part of the full
 	// move that it allowed. A divergence below 1e-12 is rounding error.
 	if r.Round > 1 && decision.KL > 1e-12 {
@@ -105,8 +107,8 @@ func explain(w io.Writer, r *api.Round) {
 // writeBoosts prints each boosted slice with its share and reason. A boost is a training component that has a slice.
 func writeBoosts(w io.Writer, d *api.Decision) {
 	boosts := 0
-	for _, component := range d.Components {
-		if component.Domain != sample.Train.String() || len(component.Slice) == 0 {
+	for _, component := range describe.Parts(d) {
+		if len(component.Slice) == 0 {
 			continue
 		}
 
@@ -115,22 +117,15 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 			fmt.Fprint(w, "\nBoosted slices:\n")
 		}
 
-		arm := ""
-		if d.Canary != nil {
-			arm = ", in the " + armOf(&component) + " arm"
-		}
-
 		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s%s\n", humanize.Printable(component.Name),
-			humanize.Percent(component.Share), humanize.Count(component.Quota, "sample"), arm)
-		if component.Reason != nil {
-			cmdutil.Paragraph(w, "    ", component.Reason.Sentence)
-			isFadingOut := component.Reason.Value <= 0 // Value is the strategy's score for the slice
-			if !isFadingOut && component.Reason.Class == "" {
-				cmdutil.Paragraph(w, "    ", significance(component.Reason))
-			}
+			humanize.Percent(component.Share), humanize.Count(component.Quota, "sample"), inArm(d, &component))
+		cmdutil.Paragraph(w, "    ", describe.Reason(&component))
+		if describe.IsTested(&component) {
+			cmdutil.Paragraph(w, "    ", significance(component.Reason))
 		}
 
-		if component.Accepted > 0 && component.Accepted < 1 { // it is 0 if the space has no constraints
+		// Accepted is 0 if the space has no constraints. With quota_by, it differs between the levels.
+		if component.Accepted > 0 && component.Accepted < 1 && len(component.By) == 0 {
 			cmdutil.Paragraphf(w, "    ", "The constraints accept %s of its draws.",
 				humanize.Percent(component.Accepted))
 		}
@@ -139,6 +134,14 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 	if boosts == 0 {
 		fmt.Fprint(w, "\nNo slice was boosted.\n")
 	}
+}
+
+// inArm returns the clause that names a component's arm, or "" if the round has no canary.
+func inArm(d *api.Decision, component *api.Component) string {
+	if d.Canary == nil {
+		return ""
+	}
+	return ", in the " + armOf(component) + " arm"
 }
 
 // writeDetails prints what a decision has besides its mixture.
@@ -198,14 +201,15 @@ func explainFixedRequest(w io.Writer, r *api.Round) {
 		return component.Domain == sample.Evaluation.String()
 	})
 	writeOtherComponents(w, &api.Decision{Components: evaluation})
+	cmdutil.Paragraph(w, "", describe.Origin(r.Decision))
 }
 
 // significance describes the statistical support for a boost, which its sentence omits.
 func significance(reason *space.Reason) string {
 	var b strings.Builder
 	fmt.Fprintf(&b,
-		"Based on a smoothed rate of %s in outcomes that count as %.0f independent ones (they are weighted, and earlier models are discounted): %.1f standard deviations above the rest",
-		humanize.Percent(reason.Rate), reason.Support, reason.Z)
+		"Its weighted outcomes count as %.0f independent ones, and are %.1f standard deviations above the rest",
+		reason.Support, reason.Z)
 	if reason.Groups != reason.Rows { // some rows are not independent, such as the frames of one clip
 		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(reason.Groups))
 	}
@@ -220,9 +224,9 @@ func significance(reason *space.Reason) string {
 // writeOtherComponents describes the components that are not boosts: base, curriculum, replay, coverage and evaluation.
 func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var baseShare float64
-	var baseQuota, evaluationQuota, replayQuota, curriculumQuota, submittedQuota uint64
-	var coverage, replay, curriculum *space.Reason
-	var curriculumSignal, replaySignal string
+	var baseQuota, evaluationQuota, curriculumQuota, submittedQuota uint64
+	var coverage, curriculum *space.Reason
+	var curriculumSignal string
 
 	// A source is a phrase that says where evaluation samples come from. sources keeps the order of the components.
 	var sources []string
@@ -234,10 +238,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 		switch {
 		case len(component.Positions) > 0:
 			submittedQuota += component.Quota
-		case component.Replay && isTraining:
-			replay = component.Reason
-			replaySignal = component.Signal
-			replayQuota += component.Quota
+		case component.Replay && isTraining: // described below, by arm
 		case component.Rows > 0 && isTraining:
 			coverage = component.Reason
 		case component.Over == string(space.OverCurriculum) && component.Reason != nil:
@@ -277,9 +278,11 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 		cmdutil.NewParagraph(w, fmt.Sprintf("Signal %s, %s: %s",
 			curriculumSignal, humanize.Count(curriculumQuota, "sample"), curriculum.Sentence))
 	}
-	if replay != nil {
-		cmdutil.NewParagraph(w, fmt.Sprintf("Signal %s, %s: %s",
-			replaySignal, humanize.Count(replayQuota, "sample"), replay.Sentence))
+	for _, part := range describe.Parts(d) {
+		if part.Replay && part.Reason != nil {
+			cmdutil.NewParagraph(w, fmt.Sprintf("Signal %s, %s%s: %s",
+				part.Signal, humanize.Count(part.Quota, "sample"), inArm(d, &part), describe.Reason(&part)))
+		}
 	}
 	if coverage != nil {
 		cmdutil.NewParagraph(w, "Coverage: "+coverage.Sentence)

@@ -12,6 +12,7 @@ import (
 	"hone/cmd/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/server/report/describe"
 )
 
 func previewCommand() *cli.Command {
@@ -84,6 +85,7 @@ func writePreview(w io.Writer, preview *api.Preview) {
 		"digest", preview.Digest.String(),
 		"price", price,
 		"evidence", describeEvidence(&api.Round{Sequence: preview.Sequence, Decision: preview.Decision}),
+		"origin", describe.Origin(preview.Decision),
 		"change", change,
 		"canary", describeCanaryQuota(preview.Decision.Canary),
 	)

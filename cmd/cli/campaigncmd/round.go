@@ -112,9 +112,9 @@ func namedRound(ctx context.Context, cmd *cli.Command) (api.Round, error) {
 		return api.Round{}, err
 	}
 	client := cmdutil.NewClient(cmd)
-	r, err := client.Round(ctx, campaign, n, 0) // 0: do not wait for its publication
+	r, err := client.RoundWithGenerators(ctx, campaign, n)
 	if errors.Is(err, loop.ErrNotFound) && awaitDecision(ctx, client, campaign, n) {
-		r, err = client.Round(ctx, campaign, n, 0)
+		r, err = client.RoundWithGenerators(ctx, campaign, n)
 	}
 	if err == nil && r.Decision == nil {
 		err = fmt.Errorf("the server sent round %d of %s without its decision", n, campaign)

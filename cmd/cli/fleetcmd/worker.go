@@ -13,7 +13,9 @@ import (
 	"hone/cmd/cli/cmdutil"
 	"hone/cmd/cli/worker"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/report/describe"
 )
 
 // WorkerCommand returns `hone worker`.
@@ -73,7 +75,7 @@ func writeWorker(w io.Writer, shown *shownWorker) {
 		}
 	} else {
 		fmt.Fprintf(w, "worker %s is not connected%s\n", humanize.Printable(shown.Name),
-			humanize.Optional(": it was lost at %s, while generating", humanize.UTC(shown.Lost)))
+			humanize.Optional(": it was lost at %s", humanize.UTC(shown.Lost)))
 	}
 
 	writeSlotTime(w, &shown.Time)
@@ -114,19 +116,12 @@ func poolName(pool *loop.Pool) string {
 
 // writeSlotTime prints the shares of a worker's time, if it has reported any.
 func writeSlotTime(w io.Writer, t *loop.SlotTime) {
-	var total float64
-	for _, seconds := range t.All {
-		total += seconds
+	shares := lists.Map(describe.SlotTime(t), func(s describe.TimeShare) string {
+		return fmt.Sprintf("%.0f %% %s", 100*s.Share, s.State)
+	})
+	if len(shares) > 0 {
+		fmt.Fprintf(w, "\nIts time since it started: %s.\n", strings.Join(shares, ", "))
 	}
-	if total == 0 {
-		return
-	}
-
-	var shares []string
-	for state, seconds := range t.All {
-		shares = append(shares, fmt.Sprintf("%.0f %% %s", 100*seconds/total, strings.ReplaceAll(state, "_", " ")))
-	}
-	fmt.Fprintf(w, "\nIts time since it started: %s.\n", strings.Join(shares, ", "))
 }
 
 // writePool prints a pool's hourly price and preemption rate. Preemptions is per machine hour, so its inverse is the

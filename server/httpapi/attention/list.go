@@ -44,6 +44,8 @@ type Campaign struct {
 	// rejected.
 	Proposal   *state.Proposal
 	Rejections int
+	// Rejected is the latest proposal, if a user has rejected it and no other has followed.
+	Rejected *state.Proposal
 	// SignOff counts the samples whose verdicts the next round waits for, and Flagged those that gates have queued.
 	SignOff, Flagged int
 	// Stalled says why it makes no progress.
@@ -154,7 +156,7 @@ func (f *Facts) losses() (items []api.Attention) {
 		ID:      itemID(api.AttentionWorker, "", "lost"),
 		Since:   route.ToSecond(f.Lost[0].At),
 		Command: "hone worker list",
-		Summary: humanize.Count(len(names), "worker") + " disconnected while generating, and did not return: " +
+		Summary: humanize.Count(len(names), "worker") + " disconnected without shutting down, and did not return: " +
 			humanize.List(humanize.Abbreviate(names, 8)),
 	})
 }
@@ -236,6 +238,14 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 			fmt.Sprintf("waits for the approval of round %d", p.Number), p.Number, c.Rejections)
 		item.Round = p.Number
 		item.Since = route.RFC3339(p.At)
+	}
+
+	if p := c.Rejected; p != nil {
+		summary := fmt.Sprintf("waits for new evidence or another proposal, because round %d was rejected%s",
+			p.Number, authorAndReason(p.Ruling.Author, p.Ruling.Reason))
+		item := add(api.AttentionProposal, "round propose", summary, "rejected", p.Serial)
+		item.Round = p.Number
+		item.Since = route.RFC3339(p.Ruling.At)
 	}
 
 	if c.SignOff > 0 && c.State == state.Running {

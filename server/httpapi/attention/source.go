@@ -102,7 +102,11 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign, 
 	}
 
 	// A proposed round waits for a user until it has a ruling, such as an approval or a rejection.
-	if p, _, ok := s.Proposed(name); ok && p.Ruling == nil && p.AwaitedScenarios() == 0 {
+	p, _, isProposed := s.Proposed(name)
+	if isProposed && p.Ruling != nil && p.Ruling.To == state.ProposalRejected {
+		out.Rejected = &p
+	}
+	if isProposed && p.Ruling == nil && p.AwaitedScenarios() == 0 {
 		out.Proposal = &p
 		for _, earlier := range s.Proposals(name) {
 			if earlier.Ruling != nil && earlier.Ruling.To == state.ProposalRejected {

@@ -65,6 +65,7 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 			return api.Accuracy{}, &loop.Error{Field: "control", Problem: mismatch.Error()}
 		}
 		revision.Inputs += " " + control.outcomes.Inputs + " " + seeds
+		revision.Settled = revision.Settled && control.outcomes.Settled
 	}
 
 	key := []any{slice, out.Control, in.Exam, in.PreferReal, in.Latest}

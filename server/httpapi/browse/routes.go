@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -83,6 +84,8 @@ type campaign struct {
 	created int64
 	// epoch is the lake's, which every deletion raises, even a hidden one. No earlier result is served then (C35).
 	epoch uint64
+	// lastRevoke is the sequence at which one of its samples was last withdrawn, or 0.
+	lastRevoke uint64
 	// latest is the latest round, or nil. sinceLatest leads from its version of the space to the campaign's.
 	latest      *loop.Round
 	sinceLatest *loopspace.Translation
@@ -100,8 +103,9 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 
 	space := s.CampaignSpace(&found)
 	subject := &campaign{
-		created: found.At,
-		epoch:   s.Epoch(),
+		created:    found.At,
+		epoch:      s.Epoch(),
+		lastRevoke: found.LastRevoke,
 		Source: report.Source{
 			Query:    c.Queries.Query,
 			Campaign: found.Campaign,
@@ -116,8 +120,9 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 
 	// A revision's Inputs is any text that changes when the results may.
 	subject.samples = resultcache.Revision{
-		Inputs:   fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total),
+		Inputs:   fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total, found.LastRevoke),
 		Sequence: subject.Sequence,
+		Settled:  found.Total.Pending == 0,
 	}
 
 	subject.outcomes = resultcache.Revision{
@@ -130,6 +135,7 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 			return v.Rows + v.LateSequence + uint64(len(v.TrainedOn))
 		})
 		subject.outcomes.Inputs += fmt.Sprint(" ", len(line.Sealed), changes)
+		subject.outcomes.Settled = len(line.Open) == 0
 	}
 	return subject, nil
 }
@@ -190,7 +196,7 @@ func factorOf(space *loop.Space, field, name string) (int, error) {
 
 // cachedResult returns a cached result about a campaign, or computes it. parameters must distinguish it from all other
 // results of its type. revision says when it expires, and atLeast is the sequence that it must reflect. compute may use
-// subject.Schema, which is filled in only then.
+// subject.Schema, which is filled in only then. An outdated result that has an [api.Age] gets its age.
 func cachedResult[T any](
 	ctx context.Context,
 	c *routes,
@@ -207,18 +213,33 @@ func cachedResult[T any](
 	var zero T
 	key := fmt.Sprintf("%T %q %d %d %d %#v",
 		zero, subject.Campaign.Name, subject.created, subject.epoch, subject.Space.Version, parameters)
-	return resultcache.Get(ctx, &c.results, key, revision, atLeast, func(ctx context.Context) (T, error) {
+	result, err := resultcache.Get(ctx, &c.results, key, revision, atLeast, func(ctx context.Context) (out dated[T], err error) {
+		out = dated[T]{inputs: revision.Inputs, at: time.Now()}
 		schema, known := c.schemas.Load(subject.Space.Name)
 		if !known {
 			name, err := api.Schema(ctx, subject.Query, subject.Space.Name, subject.Sequence)
 			if err != nil {
-				return zero, err
+				return out, err
 			}
 			schema, _ = c.schemas.LoadOrStore(subject.Space.Name, name)
 		}
 		subject.Schema, _ = schema.(string)
-		return compute(ctx)
+		out.value, err = compute(ctx)
+		return out, err
 	})
+
+	aged, hasAge := any(&result.value).(interface{ SetAge(time.Duration) })
+	if hasAge && err == nil && result.inputs != revision.Inputs {
+		aged.SetAge(time.Since(result.at))
+	}
+	return result.value, err
+}
+
+// dated is a result with the inputs and the time of its computation.
+type dated[T any] struct {
+	value  T
+	inputs string
+	at     time.Time
 }
 
 type passRatesRequest struct {

@@ -84,7 +84,8 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 	}
 
 	parameters := []any{isSelected, in.Split, in.Round, afterCondition, in.Limit}
-	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast, parameters, readPage)
+	atLeast := max(in.AtLeast, subject.lastRevoke) // a withdrawn sample leaves the list at once
+	return cachedResult(ctx, c, subject, subject.samples, atLeast, parameters, readPage)
 }
 
 // afterCursor returns the SQL condition for the samples after a cursor, which is the last sample's time and name.

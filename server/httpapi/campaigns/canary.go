@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
@@ -85,6 +86,23 @@ func canaryEnding(earlier []state.PolicyVersion, next *state.PolicyVersion) stri
 		return "withdrawn"
 	}
 	return "ended"
+}
+
+// canaryOf returns the canary that a campaign runs, or nil.
+func canaryOf(s *state.State, campaign *state.Campaign) *api.Canary {
+	if campaign.PolicyVersion == 0 {
+		return nil
+	}
+	arms := leader.ArmsOf(s, campaign)
+	if arms.Canary == nil {
+		return nil
+	}
+	return canaryResponse(arms.Canary, arms.Share)
+}
+
+// canaryResponse describes a canary whose share is in millionths.
+func canaryResponse(policy *decide.Policy, share uint32) *api.Canary {
+	return &api.Canary{Policy: humanize.Versioned(policy.Name, policy.Version), Share: fromMillionths(share)}
 }
 
 // fromMillionths converts a share from millionths.

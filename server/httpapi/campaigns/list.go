@@ -165,6 +165,7 @@ func summary(
 			Rate:     e.rate,
 			Cost:     metered(definition, e.Spent),
 			Money:    definition.Money,
+			Canary:   canaryOf(s, e.Campaign),
 		}
 		if obstacles != nil {
 			out.Progress.Waiting, _ = waiting(s, e.Campaign, obstacles, &models)

@@ -341,6 +341,9 @@ func (c *routes) showPolicy(ctx context.Context, in *route.NamedVersion) (out ap
 			Settings: spec.FormatPolicy(v.Policy),
 			At:       route.RFC3339(v.At),
 		}
+		if canary, ok := s.Canary(in.Name); ok {
+			out.Canary = canaryResponse(canary.Policy, canary.Canary)
+		}
 	})
 
 	return out, err

@@ -87,6 +87,9 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	out.Digest = openCommand.Round.Digest()
 	out.Sequence = openCommand.Sequence
 	out.Decision = api.NewDecision(space.Space, &openCommand.Round)
+	out.Decision.Policy = campaign.Campaign.Policy
+	out.Decision.Models = newestModels(openCommand.Models)
+	out.Decision.Offered = c.offeredGenerators(ctx, campaign.Campaign)
 	addEdits(out.Decision, space.Document)
 	c.View(ctx, func(s *state.State) {
 		addTarget(out.Decision, s, space.Space, &openCommand.Round, openCommand.Budget)

@@ -22,7 +22,8 @@ import (
 
 type showRoundRequest struct {
 	RoundPath
-	Wait string `query:"wait" example:"30s" doc:"Wait up to this long for the round to be published; at most 1m"`
+	Wait       string `query:"wait" example:"30s" doc:"Wait up to this long for the round to be published; at most 1m"`
+	Generators bool   `query:"generators" doc:"Also name the releases of the generator that made the round's samples"`
 }
 
 func (c *routes) registerRounds(to huma.API) {
@@ -91,6 +92,9 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 
 		if ready || timedOut || err != nil {
 			addEdits(out.Decision, document)
+			if in.Generators && out.Decision != nil {
+				out.Decision.Generators = c.roundGenerators(ctx, &in.RoundPath)
+			}
 			return out, err
 		}
 
@@ -156,6 +160,8 @@ func decidedRound(s *state.State, in *RoundPath) (api.Round, error) {
 		out.Decision = api.NewDecision(space.Space, &round.Decided.Round)
 		addTarget(out.Decision, s, space.Space, &round.Decided.Round, round.Decided.Budget)
 		photographs.Add(out.Decision, s, space.Space, &round.Decided.Round, round.Decided.Budget)
+		out.Decision.Policy = round.Decided.Policy
+		out.Decision.Models = newestModels(round.Decided.Models)
 		out.Decision.Notes = append(partialEvaluationNotes(s, round.Decided.Models), out.Decision.Notes...)
 	}
 	return out, nil

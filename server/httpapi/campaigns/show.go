@@ -108,12 +108,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		describeUserChanges(&out, &campaign)
 		if campaign.PolicyVersion > 0 {
 			out.Policy = humanize.Versioned(definition.Policy, campaign.PolicyVersion)
-			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
-				out.Canary = &api.Canary{
-					Policy: humanize.Versioned(arms.Canary.Name, arms.Canary.Version),
-					Share:  fromMillionths(arms.Share),
-				}
-			}
+			out.Canary = canaryOf(s, &campaign)
 		}
 
 		out.Stopped = describeStop(&campaign)

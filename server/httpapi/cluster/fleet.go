@@ -117,6 +117,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 			totals.Slots += w.Slots
 			totals.Busy += min(w.LeasedUnits, w.Slots)
 			totals.GPUs += len(w.GPUs)
+			addSlotTime(&totals.Time, &w.SlotTime)
 			for _, gpu := range w.GPUs {
 				if gpu.Busy >= 0 { // a negative value means unknown
 					busyPercentSum += gpu.Busy
@@ -151,6 +152,14 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 	})
 
 	return out, nil
+}
+
+func addSlotTime(total, t *loop.SlotTime) {
+	total.Generating += t.Generating
+	total.Loading += t.Loading
+	total.Work += t.Work
+	total.Encoding += t.Encoding
+	total.Uploads += t.Uploads
 }
 
 func (c *routes) showWorker(ctx context.Context, in *route.Named) (api.FleetWorker, error) {
