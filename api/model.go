@@ -55,6 +55,8 @@ type Model struct {
 	Parameters  map[string]any     `json:"parameters,omitempty" doc:"The training's parameters"`
 	Tracker     string             `json:"tracker,omitempty" doc:"The link to the training's page in a tracker"`
 	BestEpoch   *float64           `json:"best_epoch,omitempty" doc:"The epoch whose model the job keeps, if it has named one"`
+	Spaces      []string           `json:"spaces,omitempty" doc:"The spaces that the training posts to"`
+	Rounds      map[string]int     `json:"rounds,omitempty" doc:"Only in the list. By campaign that learns from its line: the round of which it is a trial"`
 	OutrankedBy map[string]string  `json:"outranked_by,omitempty" doc:"By campaign: a better or chosen version of the same round. This version does not steer there"`
 	IsChosen    bool               `json:"chosen,omitempty" doc:"Whether a job or a person has chosen it as the model of its round"`
 }

@@ -74,6 +74,25 @@ func (s *State) roundOf(c *campaign, from *loop.LearnFrom, v *ModelVersion) int 
 	return 0
 }
 
+// TrialRounds returns, by campaign that learns from a line, the round of which a version is a trial.
+func (s *State) TrialRounds(line string, v *ModelVersion) map[string]int {
+	// Only a training whose data are unknown needs a search of all campaigns.
+	candidates := lists.SortedKeys(s.TrainedRounds(v))
+	if len(candidates) == 0 && v.Training != nil {
+		candidates = slices.Collect(maps.Keys(s.campaigns))
+	}
+
+	rounds := map[string]int{}
+	for _, name := range candidates {
+		c := s.campaigns[name]
+		if from := c.entryFor(line); from != nil {
+			rounds[name] = s.roundOf(c, from, v)
+		}
+	}
+	maps.DeleteFunc(rounds, func(_ string, round int) bool { return round == 0 })
+	return rounds
+}
+
 // Trials returns the versions of a line, sealed or not, that are trials of a campaign's round.
 func (s *State) Trials(campaign, line string, round int) (trials []ModelVersion) {
 	c := s.campaigns[campaign]

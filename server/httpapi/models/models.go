@@ -176,17 +176,23 @@ type listRequest struct {
 func (c *routes) listModels(ctx context.Context, in *listRequest) (out api.ModelList, _ error) {
 	out.Models = []api.Model{}
 	c.View(ctx, func(s *state.State) {
+		add := func(line string, v *state.ModelVersion) {
+			m := modelResponse(line, v)
+			m.Rounds = s.TrialRounds(line, v)
+			out.Models = append(out.Models, m)
+		}
+
 		if in.Model != "" {
 			line, version, _ := strings.Cut(in.Model, "@")
 			if v, ok := s.Model(line, version); ok {
-				out.Models = append(out.Models, modelResponse(line, &v))
+				add(line, &v)
 			}
 			return
 		}
 
 		for _, line := range s.ModelLines() {
 			for _, v := range slices.Concat(oldestFirst(s, &line), line.Open) {
-				out.Models = append(out.Models, modelResponse(line.Line, &v))
+				add(line.Line, &v)
 			}
 		}
 	})
@@ -229,6 +235,7 @@ func modelResponse(line string, v *state.ModelVersion) api.Model {
 		m.HeardAt = route.RFC3339(t.HeardAt)
 		m.Tracker = t.Tracker
 		m.BestEpoch = t.BestEpoch
+		m.Spaces = t.Spaces
 		_ = json.Unmarshal([]byte(t.Parameters), &m.Parameters) // they may be empty
 		if len(trainedOn) == 0 && !v.Sealed {
 			trainedOn = t.Datasets
