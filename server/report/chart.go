@@ -183,10 +183,13 @@ func xy(x, y float64) string {
 
 // Ticks returns the multiples of a round step from low to high.
 func Ticks(low, high float64) (values []float64) {
-	// The 1e-9 keeps a tick at either end despite rounding errors.
+	// The 1e-9 keeps a tick at either end despite rounding errors. The count is bounded, because a step may be too small
+	// to change a large value.
+	const maxTicks = 7
 	step := tickStep(high - low)
-	for v := math.Ceil(low/step-1e-9) * step; v <= high+1e-9; v += step {
-		values = append(values, v)
+	first := math.Ceil(low/step - 1e-9)
+	for i := 0.0; i < maxTicks && first+i <= high/step+1e-9; i++ {
+		values = append(values, (first+i)*step)
 	}
 	return values
 }

@@ -72,3 +72,11 @@ func TestNoTrendAcrossExamples(t *testing.T) {
 		}
 	}
 }
+
+func TestTicksAreFewAtAnyMagnitude(t *testing.T) {
+	for _, span := range [][2]float64{{0, 1}, {1e-20, 3e-20}, {1e17, 1e17 + 16}, {-1e30, 1e30}} {
+		if ticks := Ticks(span[0], span[1]); len(ticks) < 3 || len(ticks) > 7 {
+			t.Errorf("%v has the ticks %v", span, ticks)
+		}
+	}
+}
