@@ -55,6 +55,9 @@
 // visitor's role. Their first paint waits for the grid, and [cachedCurrent] keeps an erased example out of it.
 // [hone/analytics/verdicts.Source.FindSamples] finds the image of an outcome that has only a name.
 //
+// The panel of trainings is part of several pages. It takes the trials from the list of models, and their curves from
+// the SQL view epochs.
+//
 // # Failures
 //
 // A view that fails shows the API's problem and what to do next. If a later update fails, the page keeps its content

@@ -56,6 +56,8 @@ type lineHistory struct {
 	// Open alerts come first, and otherwise the latest events.
 	AlertEvents, ChangeEvents []historyEvent
 	OpenAlerts                int
+	// Rounds replace the chart if the line has no results on real examples.
+	Rounds *roundResults
 }
 
 // nightRow is a point of the line, beside the control's point of the same night, if there is one.
@@ -179,6 +181,9 @@ func (v *historyView) load(ctx context.Context) (h lineHistory, err error) {
 	}
 
 	h.Choices, err = v.choices(ctx, &h.ModelHistory, len(overall.Points))
+	if err == nil && len(h.Series) == 0 {
+		h.Rounds, err = v.r.roundResults(ctx, v.Line)
+	}
 	if err != nil || len(overall.Points) == 0 {
 		return h, err
 	}

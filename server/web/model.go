@@ -3,12 +3,14 @@ package web
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
 	"hone/analytics/verdicts"
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -39,6 +41,8 @@ type modelView struct {
 	Errors *detectorErrors
 	// Classes is the table of results by class. It is empty if the model has none.
 	Classes deferred[report.ClassTable]
+	// Trainings is the model's sweep, or nil.
+	Trainings *deferred[trainingsView]
 
 	r *request
 	// compared has the control, if any, and then the model.
@@ -47,6 +51,8 @@ type modelView struct {
 	// shownSet is one of allSets, the model's evaluation sets.
 	shownSet verdicts.Set
 	allSets  []string
+	// gate is the result of "hone model compare", if the page shows that.
+	gate *verdicts.Gate
 }
 
 // modelSummary is the accuracy over the whole set, and by level.
@@ -104,6 +110,9 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	inSpaces := lists.Filter(evaluated, func(e verdicts.Evaluated) bool { return e.String() == name })
 	if len(inSpaces) == 0 {
 		view.Obstacle = name + " has no outcomes."
+		if view.StartedAt != "" && !view.Sealed {
+			view.Obstacle += " When its training finishes, the results of the final epoch become its outcomes."
+		}
 		return view, nil
 	}
 
@@ -122,19 +131,21 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		set = ""
 	}
 
-	// Build the comparison: Sides[0] is the control, and Sides[1] the model. Every other version with outcomes in the
-	// same space is offered as a control.
+	// Build the comparison: Sides[0] is the control, and Sides[1] the model. The models of the line's rounds are offered
+	// as controls, and then the latest other versions with outcomes in the same space.
 	view.Campaign = model.Campaign
 	view.selection = verdicts.Request{EvalSet: set, BySeed: control != ""}
 	if task := r.query("task"); task != "" {
 		view.selection.Task = &task
 	}
 
-	var others []string
+	others := modelNames(lists.Head(lists.Filter(modelsOfRounds(all, view.ModelLine), func(m modelRow) bool {
+		return m.Name != name
+	}), recentModels))
 	view.selection.Sides[1] = []verdicts.Model{model.Model}
 	for _, e := range evaluated {
 		if e.Space == model.Space && e.String() != name {
-			others = append(others, e.String())
+			others = lists.AppendUnique(others, e.String())
 			if e.String() == control {
 				view.selection.Sides[0] = []verdicts.Model{e.Model}
 			}
@@ -159,7 +170,12 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 
 // chooseSet chooses the evaluation set to show. If there is none, it sets the obstacle, which replaces the examples.
 func (v *modelView) chooseSet(ctx context.Context) (err error) {
-	v.shownSet, err = cachedForModels(ctx, v.r, v.compared, []any{v.selection.EvalSet, v.r.query("task")}, v.inspect)
+	if err := v.compareVersions(ctx); err != nil {
+		return err
+	}
+
+	key := []any{v.selection.EvalSet, v.r.query("task"), len(v.selection.Sides[0])}
+	v.shownSet, err = cachedForModels(ctx, v.r, v.compared, key, v.inspect)
 	if err != nil {
 		v.Obstacle, err = verdicts.Obstacle(err)
 		return err
@@ -168,10 +184,46 @@ func (v *modelView) chooseSet(ctx context.Context) (err error) {
 	return nil
 }
 
+// compareVersions compares two sealed versions of one line as "hone model compare" does, and selects the set of that
+// comparison. If the models share no examples, the page lists those of its model alone. The command knows no choice of a
+// task, and the arms of an experiment have their own verdict, so [modelView.summarise] compares those itself.
+func (v *modelView) compareVersions(ctx context.Context) error {
+	isSuccessor := v.Control != nil && v.Control.ModelLine == v.ModelLine && v.Control.Sealed && v.Sealed
+	if !isSuccessor || v.selection.Task != nil {
+		return nil
+	}
+
+	scope := verdicts.Scope{Space: v.selection.Space.Name, EvalSet: v.selection.EvalSet}
+	key := []any{scope.Space, scope.EvalSet, v.selection.Space.Version}
+	gate, err := cachedForModels(ctx, v.r, v.compared, key, func(ctx context.Context) (*verdicts.Gate, error) {
+		return verdicts.Versions(ctx, v.r.API, [2]string{v.Control.Name, v.Name}, scope)
+	})
+
+	// Without a comparison of accuracies, the page may still have examples to list, and otherwise names the obstacle.
+	isAccuracy := func(s verdicts.GatedSet) bool { return s.Metric == "" }
+	hasAccuracy := err == nil && (len(gate.Sets) == 0 || slices.ContainsFunc(gate.Sets, isAccuracy))
+	if !hasAccuracy {
+		_, err = verdicts.Obstacle(err)
+		return err
+	}
+
+	v.gate = gate
+	if !gate.Paired {
+		v.selection.Sides[0] = nil
+	}
+	if !strings.Contains(gate.EvalSet, ", ") { // a list has a set for each model
+		v.selection.EvalSet = gate.EvalSet
+	}
+	return nil
+}
+
+// IsUnpaired reports whether the two models are compared on different examples.
+func (v *modelView) IsUnpaired() bool { return v.gate != nil && !v.gate.Paired }
+
 // inspect returns the set to show. For a single model, the default is a set with real examples.
 func (v *modelView) inspect(ctx context.Context) (verdicts.Set, error) {
 	request := v.selection
-	if request.EvalSet == "" && v.Control == nil {
+	if request.EvalSet == "" && request.Sides[0] == nil {
 		return request.InspectReal(ctx)
 	}
 	return request.Inspect(ctx)
@@ -187,10 +239,13 @@ func (v *modelView) addChoices(control string, others []string) {
 		set = versions[0]
 	}
 
-	choices := []choice{
-		newChoice("set", "On", set, v.allSets),
-		newChoice("vs", "Compare with", control, others, option{Text: "no other model"}),
+	// A campaign's own set stays unnamed in the URL, so that a comparison can choose the one that both models share.
+	sets := newChoice("set", "On", set, v.allSets)
+	if v.r.query("set") == "" && loop.EvaluatedCampaign(set) != "" {
+		lists.Find(sets.Options, func(o *option) bool { return o.Selected }).Value = ""
 	}
+
+	choices := []choice{sets, newChoice("vs", "Compare with", control, others, option{Text: "no other model"})}
 	tasks := lists.Map(v.selection.Space.Tasks, func(task space.Task) string { return task.Name })
 	if len(tasks) > 1 {
 		choices = append(choices,
@@ -230,15 +285,21 @@ func loadModel(r *request) (page, error) {
 		}
 		loader := r.deferredLoader()
 		v.Classes.load(loader, v.classes)
+		v.Trainings, err = r.trainings(loader, v.isTrialOf)
 		loader.wait()
 		if table := v.Classes.Value; table != nil && len(table.Rows) > 0 && (v.Control == nil || table.HasControl) {
 			v.Obstacle = onlySummaries
 		}
-		return page{Title: v.Name, JSON: "/v1/models", Data: v}, nil
+		return page{Title: v.Name, JSON: "/v1/models", Data: v}, err
 	}
 
+	// Without pairs, no example is fixed or broken.
+	result := r.query("result")
+	if v.IsUnpaired() && (result == "fixed" || result == "broken") {
+		result = anyResult
+	}
 	listing := &verdicts.Listing{
-		Result: r.query("result"),
+		Result: result,
 		Sort:   cmp.Or(r.query("sort"), "-loss"),
 		Offset: r.offset(),
 		Limit:  galleryPage,
@@ -274,12 +335,21 @@ func loadModel(r *request) (page, error) {
 	loader := r.deferredLoader()
 	v.Summary.load(loader, func(ctx context.Context) (modelSummary, error) {
 		return cachedForModels(ctx, r, v.compared,
-			[]any{v.shownSet, r.query("task"), v.selection.Space.Version}, v.summarise)
+			[]any{v.shownSet, r.query("set"), r.query("task"), v.selection.Space.Version}, v.summarise)
 	})
 	v.Classes.load(loader, v.classes)
 	v.Confusion.load(loader, func(ctx context.Context) (confusionView, error) { return v.confusion(ctx, listing) })
+	v.Trainings, err = r.trainings(loader, v.isTrialOf)
 	loader.wait()
-	return page{Title: v.Name, JSON: sqlRoute(v.Examples.Query), Data: v}, nil
+
+	p := page{Title: v.Name, JSON: sqlRoute(v.Examples.Query), Data: v}
+	if v.gate != nil {
+		p.Command = command("model", "compare", v.Control.Name, v.Name)
+		if r.query("set") != "" {
+			p.Command += " --eval-set " + humanize.ShellQuote(v.gate.EvalSet)
+		}
+	}
+	return p, err
 }
 
 // classes returns the results by class on the shown set. A model without examples has no shown set.
@@ -317,6 +387,8 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 	}
 
 	switch {
+	case v.gate != nil:
+		out.Set.Origin = v.gate.Origin
 	case v.Control != nil:
 		out.Result, err = request.Compare(ctx)
 	case v.shownSet.Origin == verdicts.Mixed:
@@ -330,12 +402,27 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		return out, err
 	}
 
-	out.Notes = out.Set.Caveats()
 	query := url.Values{"set": {v.shownSet.Name}, "task": {v.r.query("task")}}
+	if v.Control != nil {
+		query.Set("vs", v.Control.Name)
+	}
+	if v.gate != nil {
+		if v.IsUnpaired() {
+			query.Set("set", v.r.query("set"))
+		}
+		out.Verdict, out.Notes = describeGate(v.gate)
+		isShown := func(s api.ImpactSlice) bool {
+			return where[s.Name] != "" && (s.Differs || s.Examples >= verdicts.MinGroups)
+		}
+		out.Slices = v.sliceRows(lists.Filter(v.gate.Slices, isShown), where, query)
+		out.Omitted = allLevels - len(out.Slices)
+		return out, nil
+	}
+
+	out.Notes = out.Set.Caveats()
 	if v.Control != nil {
 		out.Verdict = out.Figures(v.Name, v.Control.Name)
 		out.Notes = append([]string{out.Scope()}, out.Warnings...)
-		query.Set("vs", v.Control.Name)
 
 		// The experiment's verdict may have more seeds than these two models.
 		campaign, _ := v.r.API.Campaign(ctx, v.Campaign) // the model may have none
@@ -355,6 +442,31 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 			"A version that is not sealed may lack outcomes. If an example was posted again, all its rows count until then.")
 	}
 
+	out.Slices = v.sliceRows(bySlice, where, query)
+	out.Omitted = allLevels - len(out.Slices)
+	return out, nil
+}
+
+// describeGate returns a comparison's overall result and its notes.
+func describeGate(g *verdicts.Gate) (verdict string, notes []string) {
+	if !g.Paired {
+		verdict = fmt.Sprintf("%s %s, %s %s, on different examples of %s", g.B, humanize.Percent(1-g.Everything.B),
+			g.A, humanize.Percent(1-g.Everything.A), g.EvalSet)
+		return verdict, g.Notes
+	}
+
+	notes = []string{"Paired by example on " + cmp.Or(strings.TrimPrefix(g.EvalSet, loop.NoEvalSet), "the unnamed set") + "."}
+	for _, set := range g.Sets {
+		if len(set.Worse) > 0 {
+			notes = append(notes, fmt.Sprintf("%s is worse%s in %s, on %s.",
+				g.B, humanize.Optional(" by %s", set.Metric), joinAbbreviated(set.Worse), set.EvalSet))
+		}
+	}
+	return g.Verdict, append(notes, g.Notes...)
+}
+
+// sliceRows returns the most important levels, with links to their examples. where has each level's URL parameter.
+func (v *modelView) sliceRows(bySlice []api.ImpactSlice, where map[string]string, query url.Values) (rows []modelSlice) {
 	// Show the levels with the highest failure rates. With a control, only significant regressions rank that way.
 	// A is the control's failure rate and B the model's. Without a control, Measure makes them equal.
 	urgency := func(impact api.ImpactSlice) float64 {
@@ -376,7 +488,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 			row.Change = badge{Text: "lower"}
 		}
 
-		if v.shownSet.HasCounts { // no example is known to be fixed or broken
+		if v.shownSet.HasCounts || v.IsUnpaired() { // no example is known to be fixed or broken
 			result = "wrong"
 		}
 		if !impact.Differs { // the change is not significant
@@ -390,9 +502,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 			row.Beside = withQuery(campaignURL(v.Campaign)+"/slice",
 				url.Values{"where": query["where"], "model": {v.Name}, "set": query["set"]})
 		}
-		out.Slices = append(out.Slices, row)
+		rows = append(rows, row)
 	}
-
-	out.Omitted = allLevels - len(out.Slices)
-	return out, nil
+	return rows
 }

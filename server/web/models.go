@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/server/resultcache"
 )
 
@@ -26,6 +28,8 @@ type modelsView struct {
 	Rows    []modelRow
 	Pager   pager
 	Results deferred[modelResults]
+	// Trainings is nil if no job has reported one.
+	Trainings *deferred[trainingsView]
 }
 
 // Lines returns the model lines of the page's versions.
@@ -80,8 +84,18 @@ func (r *request) models(ctx context.Context) ([]modelRow, error) {
 		}
 	}
 
-	lists.SortByDescending(rows, func(m modelRow) uint64 { return m.Sequence })
+	lists.SortByDescending(rows, func(m modelRow) uint64 {
+		if m.State == loop.TrainingRunning { // its epochs have no sequence
+			return math.MaxUint64
+		}
+		return m.Sequence
+	})
 	return rows, err
+}
+
+// modelsOfRounds returns a line's sealed versions with outcomes that no other trial of their round outranks.
+func modelsOfRounds(all []modelRow, line string) []modelRow {
+	return lists.Filter(all, func(m modelRow) bool { return m.ModelLine == line && m.Sealed && m.Rows > 0 && len(m.OutrankedBy) == 0 })
 }
 
 // cachedForModels is like [cached], for a result that depends only on the outcomes of some models. A page's initial
@@ -138,9 +152,11 @@ func loadModels(r *request) (page, error) {
 	if len(v.Rows) > 0 {
 		loader := r.deferredLoader()
 		v.Results.load(loader, func(ctx context.Context) (modelResults, error) { return r.modelResults(ctx, v.Rows) })
+		lines := v.Lines()
+		v.Trainings, err = r.trainings(loader, func(s sweep) bool { return slices.Contains(lines, s.Line) })
 		loader.wait()
 	}
-	return page{Title: "Models", JSON: "/v1/models", Command: command("model", "list"), Data: v}, nil
+	return page{Title: "Models", JSON: "/v1/models", Command: command("model", "list"), Data: v}, err
 }
 
 // modelResults queries the accuracies of some models, and finds those that can be compared with a control.

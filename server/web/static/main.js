@@ -1,6 +1,7 @@
 // The entry point. Pages work without it; it adds live updates, forms without reloading, and keys.
 import "./forms.js";
 import "./gallery.js"; // from package report
+import "./trainings.js";
 import { start } from "./live.js";
 import { localiseTimes } from "./update.js";
 
