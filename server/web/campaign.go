@@ -29,6 +29,7 @@ type campaignView struct {
 	Accuracy   deferred[accuracyCharts]
 	// Unchecked names the files that no gate reads.
 	Unchecked deferred[string]
+	Trainings *deferred[trainingsView]
 	Baselines baselines
 	Mixture   *mixture
 	Tilt      *describe.Document
@@ -87,7 +88,11 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	v.Baselines.load(r, loader, api.CampaignSummary{Name: f.Name, Membership: f.Membership})
 	v.Mixture.loadReleases(f, loader)
 	v.Tilt = f.tilt(v.Mixture)
+	v.Trainings, err = r.trainings(loader, func(s sweep) bool { return s.Campaign == f.Name })
 	loader.wait()
+	if err != nil {
+		return page{}, err
+	}
 
 	v.addFilters(space)
 	if v.Mixture != nil {

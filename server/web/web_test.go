@@ -26,6 +26,7 @@ func newUI(responses map[string]any) (*Handler, *fakeAPI) {
 		"GET /v1/loops":          api.LoopList{},
 		"GET /v1/label-requests": api.LabelRequestList{},
 		"GET /v1/experiments":    api.ExperimentList{},
+		"GET /v1/models":         api.ModelList{},
 		"GET /v1/node":           api.Node{Name: "n1", Leader: "n1"},
 		"GET /v1/whoami":         api.Identity{Caller: api.Caller{Role: api.RoleOperator}},
 		"GET /v1/cluster":        api.Cluster{Leader: "n1", Members: []api.Member{{Name: "n1", Role: "leader", Healthy: true}, {Name: "n2", Role: "voter", Healthy: true}}},

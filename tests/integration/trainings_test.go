@@ -182,12 +182,18 @@ func TestARoundWaitsForItsTrainingsThroughARestart(t *testing.T) {
 	slow.report(loop.TrainingRunning)
 	c.train(1, "fast", 30)
 	c.wantWait(1, api.WaitTrials, "net@slow is running")
+	slow.evaluate(0, 0)
+	pages := &trial{crew: c.crew}
+	for _, path := range []string{"/models", "/models/net@slow", "/campaigns/late"} {
+		pages.page(path+"?wait=1", "1 finished, 1 running", `id="curve-net@slow"`, "<b>net@fast</b> best so far", "accuracy on field", "25.0%")
+	}
 	slow.report(loop.TrainingInterrupted)
 	c.kill("server")
 	c.start("server")
 	c.wantWait(1, api.WaitTrials, "net@slow is interrupted")
 	c.train(1, "slow", 2)
 	c.wantModelOfRound(1, "slow")
+	pages.page("/models/net@fast?wait=1", "<b>net@slow</b> steers", "95.0%")
 
 	t.Log("a choice ends the wait, and a better trial that comes later changes nothing")
 	(&sweepJob{lateTeam: c, round: 2, version: "abandoned"}).report(loop.TrainingRunning)
@@ -250,6 +256,21 @@ func TestOutcomesOnWithdrawnSamplesStopSteering(t *testing.T) {
 	c.wantRows("SELECT generator, reason, count(*) FROM withdrawn_samples GROUP BY ALL", "[[shapes@2 mislabelled 2]]")
 }
 
+func TestRoundsWithoutASharedSetAreComparedBySlice(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := newLateTeam(t, "samples: 15, rounds: 3, evaluation: {target: 80}")
+	for round := 1; round <= 2; round++ {
+		samples, err := c.client.SQL(c.ctx, fmt.Sprint("SELECT digest FROM shapes.samples WHERE split = 'evaluation' AND round = ", round), 0)
+		noError(t, err)
+		c.judge(fmt.Sprint("net@", round), fmt.Sprint("late.eval@", round), samples.Rows, round == 2)
+		c.sealTrainedOn(round, round, 80)
+	}
+
+	(&trial{crew: c.crew}).page("/models/net@2?vs=net@1&result=fixed&wait=1",
+		"net@2 100.0%, net@1 0.0%, on different examples of late.eval", `id="slices"`, ">higher<", "Right 80")
+}
+
 // Only the models of the arm dark are right in the dark, and all are equal in the space's risk.
 func TestAnExperimentHasAVerdictInEachDeclaredSlice(t *testing.T) {
 	long.Medium(t)
@@ -299,6 +320,9 @@ func TestAFixedEvaluationSetPairsRoundsAndNeverSteers(t *testing.T) {
 
 	c.wantRows("SELECT count(*) FROM shapes.judged", "[[0]]")
 	c.expect("model compare net@1 net@2", 0, "late.fixed-set.eval", "+100.0 points")
+	pages := &trial{crew: c.crew}
+	pages.page("/models/net@2?vs=net@1&wait=1", "Paired by example on late.fixed-set.eval", "+100.0 points", "Fixed 50")
+	pages.page("/models/net?wait=1", "Accuracy by round", "On late.fixed-set.eval", "100.0%", "models/net@2?vs=net%401")
 
 	t.Log("SQL has the labels, and tests for slices")
 	c.wantRows("SELECT count(*) FROM shapes.samples WHERE (label_json->>'class') IS DISTINCT FROM shape::VARCHAR", "[[0]]")
