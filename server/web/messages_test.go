@@ -65,7 +65,7 @@ func TestASilenceTakesWeeksAndSpaces(t *testing.T) {
 		until, _ := time.Parse(time.RFC3339, change.SilencedUntil)
 		return api.Alert{Status: time.Until(until).Round(time.Hour).String()}
 	}})
-	for period, want := range map[string]string{"2w": "336h", " 7d ": "168h"} {
+	for period, want := range map[string]string{"2w": "336h", " 7d ": "168h", "7 days": "168h", "1 week": "168h", "12 Hours": "12h"} {
 		w := visit(h, "/alerts/a/status", url.Values{"for": {period}}, "Accept", "application/json")
 		expect(t, w, http.StatusOK, want)
 	}

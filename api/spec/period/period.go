@@ -2,6 +2,7 @@
 package period
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,20 +11,29 @@ import (
 	"hone/loop"
 )
 
-// Parse reads a duration such as 12h, 30d or 2w, from a second to ten years. An empty text gives 0. field names the
-// value in an error.
+// Parse reads a duration such as 12h, 30d, 2w or 7 days, from a second to ten years. An empty text gives 0. field
+// names the value in an error.
 func Parse(field, text string) (time.Duration, error) {
 	text = strings.TrimSpace(text)
 	if text == "" {
 		return 0, nil
 	}
 
-	span, err := loop.ParseSpan(weeksAsDays(text))
+	span, err := loop.ParseSpan(weeksAsDays(abbreviate(text)))
 	if err != nil || span < time.Second || span > loop.MaxWithin {
 		return 0, invalid.Errorf(field, "%.80q is not a period from a second to ten years", text).
 			WithRemedy("write a number with its unit, such as 12h, 30d or 2w")
 	}
 	return span, nil
+}
+
+// abbreviate rewrites "7 days" as 7d, and returns any other text as it is.
+func abbreviate(text string) string {
+	words := strings.Fields(strings.ToLower(text))
+	if len(words) != 2 || !slices.Contains([]string{"second", "minute", "hour", "day", "week"}, strings.TrimSuffix(words[1], "s")) {
+		return text
+	}
+	return words[0] + words[1][:1]
 }
 
 // weeksAsDays rewrites 2w as 14d, and returns any other text as it is.
