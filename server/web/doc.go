@@ -39,7 +39,8 @@
 //   - data-key="K": pressing K clicks the element, or focuses it if it is a field.
 //   - data-filter, on a GET form: its fields apply as they change, without loading the page.
 //   - data-flag="--NAME", on a field: its value is added to the form's command.
-//   - data-once, on a form that leads to another page: a second key or click before that page arrives is ignored.
+//   - data-once, on a form that leads to another page: a second key or click before that page arrives is ignored,
+//     and so is the second click of a double click.
 //   - data-client: the element belongs to a script, and is never updated.
 //
 // The document receives the event "hone:update" after each update. Links and forms also work without the script.

@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"errors"
+	"net/http"
 	"strconv"
 
 	"hone/api"
@@ -48,11 +49,33 @@ func recordLabel(r *request) (result, error) {
 	return result{Next: next, Leave: true}, nil
 }
 
-// reserveNext reserves an open example for the visitor, and returns its URL with further parameters. If none is open,
-// the URL is that of the empty list.
+// reservationCookieName names the cookie with the example that is reserved for a browser. The API does not know for whom an
+// example is reserved, so a visitor who opens the queue again would otherwise be taken for another person.
+const reservationCookieName = "hone-reserved"
+
+// reservationCookie lasts as long as a reservation. Its default path limits it to the label pages of one space.
+func reservationCookie(id string) *http.Cookie {
+	return &http.Cookie{Name: reservationCookieName, Value: id, MaxAge: 5 * 60, HttpOnly: true, SameSite: http.SameSiteLaxMode}
+}
+
+// ownReservation returns the ID of the example that was last reserved for the visitor, unless it is except. It may return "".
+func (r *request) ownReservation(except string) string {
+	cookie, err := r.Cookie(reservationCookieName)
+	if err != nil || cookie.Value == except {
+		return ""
+	}
+	return cookie.Value
+}
+
+// reserveNext reserves an open example for the visitor, and returns its URL with further parameters. If none is open, or only
+// the one that the visitor has skipped, the URL is that of the list.
 func (r *request) reserveNext(pairs ...string) (string, error) {
-	wish := api.NewReservation{Skipped: r.query("skip"), Wanted: r.query("then")}
+	skipped := r.query("skip")
+	wish := api.NewReservation{Skipped: skipped, Wanted: cmp.Or(r.query("then"), r.ownReservation(skipped))}
 	next, err := r.API.ReserveExample(r.Context(), r.PathValue("space"), r.PathValue("request"), wish)
+	if next.ID == skipped {
+		next = api.Reservation{}
+	}
 	pairs = append(pairs, "list", "", "q", "", "show", next.ID)
 	if next.ID == "" {
 		pairs = append(pairs, "list", api.LabelsOpen)

@@ -102,7 +102,13 @@ func loadLabels(r *request) (page, error) {
 		return p, r.listPhotographs(v)
 	}
 	p.Script = "labels.js"
-	return p, r.showPhotograph(v)
+	if err := r.showPhotograph(v); err != nil {
+		return page{}, err
+	}
+	if v.Shown.IsLabelling && v.Shown.Author == "" && !v.Shown.IsShared {
+		p.Cookie = reservationCookie(v.Shown.ID)
+	}
+	return p, nil
 }
 
 // readLabels reads the examples that the URL selects: a page of a list, or the neighbours of the shown example.

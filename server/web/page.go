@@ -52,6 +52,8 @@ type page struct {
 	Data   any
 	// Redirect, if set, is the URL of the page to show instead, from the root. An update must not set it.
 	Redirect string
+	// Cookie, if set, is sent with the first paint.
+	Cookie *http.Cookie
 
 	request *request
 	section string
@@ -127,6 +129,9 @@ func (h *Handler) servePage(w http.ResponseWriter, httpRequest *http.Request, v 
 		w.Header().Set("Location", relativeRoot(httpRequest)+strings.TrimPrefix(p.Redirect, "/"))
 		w.WriteHeader(http.StatusSeeOther)
 		return
+	}
+	if p.Cookie != nil {
+		http.SetCookie(w, p.Cookie)
 	}
 	h.writePage(w, http.StatusOK, v.template, p)
 }

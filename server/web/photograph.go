@@ -64,9 +64,10 @@ func (r *request) showPhotograph(v *labelsView) error {
 		p.Refused = &api.Label{Class: refused}
 	}
 
-	// An example from the list has no reservation yet. Without one, the answer is still safe.
+	// An example from the list has no reservation yet, and replaces the visitor's last. Without one, the answer is still safe.
 	if p.IsLabelling && p.Author == "" && r.query("list") != "" && !r.Live {
-		_, _ = r.API.ReserveExample(r.Context(), v.Space, v.Name, api.NewReservation{Wanted: p.ID})
+		wish := api.NewReservation{Skipped: r.ownReservation(p.ID), Wanted: p.ID}
+		_, _ = r.API.ReserveExample(r.Context(), v.Space, v.Name, wish)
 	}
 
 	digests, err := r.findSamples(v, append([]api.LabelledItem{*p.LabelledItem}, following...))

@@ -189,6 +189,33 @@ describe("labels", () => {
     assert.deepEqual(await answers("shared-1"), ["gear", "none"]);
   });
 
+  test("one person who opens a queue again keeps the photograph, and a skip of the last one leads to the list", async (t) => {
+    const path = await queue("a-camera-with-a-very-long-name-at-the-gate", 1);
+    const page = await open(t, browser, cluster.url + path, phone);
+    await page.goto(cluster.url + path);
+    await page.locator("#picture").waitFor();
+    assert.equal(await page.locator("#shared").count(), 0);
+    const [left, skip] = await Promise.all(["#left", "#next"].map((id) => page.locator(id).boundingBox()));
+    assert.ok(left.x + left.width <= skip.x, "a phone shows the whole count");
+
+    await page.locator("#next").click();
+    await page.getByRole("link", { name: "Start labelling" }).waitFor();
+  });
+
+  test("the second click of a double click does not label the next photograph", async (t) => {
+    const page = await open(t, browser, cluster.url + (await queue("double", 2)));
+    await shows(page, "double/part-0");
+    await page.getByRole("button", { name: "gear" }).click();
+    await shows(page, "double/part-1");
+
+    await page.getByRole("button", { name: "gear" }).hover();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    await page.keyboard.press("0");
+    await page.getByText("The queue is empty").waitFor();
+    assert.deepEqual(await answers("double-1"), ["gear", "none"]);
+  });
+
   test("with many classes, each key records the class that shows it, and a class can be typed", async (t) => {
     const many = Array.from({ length: 40 }, (_, i) => `class ${i}`);
     const page = await open(t, browser, cluster.url + (await queue("many", 3, { classes: many })));

@@ -26,6 +26,11 @@ document.addEventListener("input", ({ target: { form } }) => {
   }
 });
 
+// The second click of a double click may reach the next page, whose form the user has not seen yet.
+document.addEventListener("click", (event) => {
+  if (event.detail > 1 && event.target.closest("[data-once]")) event.preventDefault();
+});
+
 // A copy button follows the command that it copies.
 document.addEventListener("click", async (event) => {
   const code = event.target.closest(".copy")?.previousElementSibling;
