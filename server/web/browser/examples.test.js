@@ -230,6 +230,7 @@ describe("examples and models", () => {
       "sort=size": "cannot be sorted by",
       "where=colour=red": 'no factor "colour"',
       "offset=999": "No example matches",
+      "where=age=worn": "says nothing about the model",
     })) {
       await page.goto(`${cluster.url}/models/detector@1?${query}`);
       await page.getByText(text).waitFor();
