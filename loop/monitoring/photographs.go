@@ -26,6 +26,8 @@ type Photographs struct {
 	Versions []PhotographVersion
 	// Followers are the running campaigns whose tilt follows the dataset.
 	Followers []string
+	// IsOfLoop omits the dates of the imports, because a nightly loop dates a change by its nights.
+	IsOfLoop bool
 	// MeasureWords names both directions of each measure. SideEffects lists, for such a word, the others that its cause
 	// may also bring about.
 	MeasureWords []struct{ Low, High string }
@@ -107,10 +109,14 @@ func (p *Photographs) alert(change *imageChange, days []photographDay) Alert {
 		changed = fmt.Sprintf("versions %d to %d", first.Version, found.Version)
 	}
 
+	imported := ", which was imported on " + time.UnixMicro(first.At).UTC().Format(time.DateOnly)
+	if p.IsOfLoop {
+		imported = ""
+	}
+
 	sentences := []string{
-		fmt.Sprintf("The photographs of dataset %s have become %s since version %d, which was imported on %s.",
-			p.Dataset, strings.Join(words, " and "), first.Version,
-			time.UnixMicro(first.At).UTC().Format(time.DateOnly)),
+		fmt.Sprintf("The photographs of dataset %s have become %s since version %d%s.",
+			p.Dataset, strings.Join(words, " and "), first.Version, imported),
 		fmt.Sprintf("In %s, %s of the measured images are %s than two thirds of the earlier ones; %s is usual.",
 			changed, humanize.Percent(move.Share.To), words[0], humanize.Percent(move.Share.From)),
 		"The camera, the light or the scene may have changed.",

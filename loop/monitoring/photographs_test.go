@@ -64,3 +64,13 @@ func TestAFurtherOrdinaryDayChangesNoPhotographAlertOfThePast(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAlertOnALoopsPhotographsLeavesTheDateToTheLoop(t *testing.T) {
+	p := photographsOf(usualCamera.days(1, movedImages(10, 0, 0), movedImages(1, -2, 0)))
+	for _, isOfLoop := range []bool{false, true} {
+		p.IsOfLoop = isOfLoop
+		if summary := PhotographAlerts(p)[0].Summary; strings.Contains(summary, "imported on") == isOfLoop {
+			t.Errorf("of a loop: %t; the alert says: %s", isOfLoop, summary)
+		}
+	}
+}

@@ -3,6 +3,8 @@ package web
 import (
 	"context"
 	"net/url"
+	"strconv"
+	"strings"
 	"time"
 
 	"hone/analytics/verdicts"
@@ -21,6 +23,9 @@ type alertView struct {
 	InspectURL, QueryURL string
 	Actions              []form
 	Failing              deferred[examplesView]
+	// Changed has typical photographs of an alert on them. ChangeDay is set for those of a loop.
+	Changed   glimpse
+	ChangeDay string
 }
 
 func loadAlert(r *request) (page, error) {
@@ -49,12 +54,34 @@ func loadAlert(r *request) (page, error) {
 		v.Failing.load(loader, func(ctx context.Context) (examplesView, error) { return r.failingExamples(ctx, a) })
 		loader.wait()
 	}
+	if a.Rule == api.RulePhotographs {
+		if err := v.addPhotographs(r); err != nil {
+			return page{}, err
+		}
+	}
 	return page{
 		Title:   "Alert " + a.ID,
 		JSON:    "/v1/alerts?id=" + a.ID,
 		Command: command("alert", "show", a.ID),
 		Data:    v,
 	}, nil
+}
+
+// addPhotographs adds the date of the change, and the examples that the alert's command opens.
+func (v *alertView) addPhotographs(r *request) error {
+	l, err := r.loopOf(r.Context(), v.Space)
+	v.ChangeDay = l.changeDayOf(&v.Alert)
+
+	path, digests, hasDigests := strings.Cut(photographsURL(v.Command), "?digests=")
+	name, number, _ := strings.Cut(strings.TrimPrefix(path, "/datasets/"), "/")
+	version, _ := strconv.Atoi(number) // an invalid one has no samples
+	if hasDigests {
+		v.Changed = glimpse{URL: path, digests: strings.Split(digests, ",")}
+		loader := r.patientLoader(picturesTimeout)
+		v.Changed.load(r, loader, v.Space, name, version, version)
+		loader.wait()
+	}
+	return err
 }
 
 // failingExample is a row of the query alert_examples. Digest is empty if Hone does not have the example's files.

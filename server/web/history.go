@@ -202,6 +202,7 @@ func (v *historyView) load(ctx context.Context) (h lineHistory, err error) {
 
 	v.Loop.dateByNight(overall.Points)
 	v.Loop.dateByNight(h.Points)
+	v.Loop.dateEvents(&h.ModelHistory)
 	axis := newTimeAxis(overall.Points, v.nights)
 	v.addEvents(&h, axis)
 	own := v.plot(axis, &h.ModelHistory)

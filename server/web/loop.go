@@ -5,7 +5,9 @@ import (
 	"errors"
 	"maps"
 	"net/url"
+	"slices"
 	"strings"
+	"time"
 
 	"hone/analytics/verdicts/promotion"
 	"hone/api"
@@ -21,7 +23,12 @@ type loopView struct {
 	Actions []form
 	// Fixed is the figure of the model in production on the fixed set. Recent is nil unless Figure is from answers.
 	Fixed, Recent *api.ModelFigure
-	Teacher       *api.NightTeacher
+	// ChangeDay and IsSinceChange are those of [promotion.Standing.RecentChange].
+	ChangeDay     string
+	IsSinceChange bool
+	// MeasuredOn is the day of the night that has measured Recent.
+	MeasuredOn string
+	Teacher    *api.NightTeacher
 	// QueueURL leads to the loop's label queue, or is "".
 	QueueURL string
 	Pictures loopPictures
@@ -31,18 +38,54 @@ type loopView struct {
 }
 
 // loopSummary is what the overview and a loop's page say about the loop.
-type loopSummary struct{ api.LoopSummary }
-
-// HasUnusedModel reports whether the last night's model was refused, or was left to a person.
-func (s loopSummary) HasUnusedModel() bool {
-	return s.Last != nil && (s.Last.State == api.NightRefused || s.Last.State == api.NightWaiting)
+type loopSummary struct {
+	api.LoopSummary
+	// LastBadge is the [nightlyLoop.badge] of the last night, if there is one.
+	LastBadge badge
 }
 
-// LastTone is the tone of the last night's state.
-func (s loopSummary) LastTone() string { return nightTones[s.Last.State] }
+// HasUnusedModel reports whether the last night's model is still refused, or still left to a person.
+func (s loopSummary) HasUnusedModel() bool {
+	return s.LastBadge.Text == api.NightRefused || s.LastBadge.Text == api.NightWaiting
+}
+
+// HasCommands reports whether a step shows a command.
+func (s loopSummary) HasCommands() bool {
+	return slices.ContainsFunc(s.Steps, func(step api.LoopStep) bool { return step.Command != "" && step.Alert+step.Request == "" })
+}
+
+func (l *nightlyLoop) summary() loopSummary {
+	s := loopSummary{LoopSummary: l.LoopSummary}
+	if last := l.Standing.Last(); last != nil {
+		s.LastBadge = l.badge(last)
+	}
+	return s
+}
+
+// loopSummaries completes the summaries of the overview.
+func (r *request) loopSummaries(loops []api.LoopSummary) (summaries []loopSummary, _ error) {
+	for _, listed := range loops {
+		l, err := r.loopOf(r.Context(), listed.Name)
+		if err != nil {
+			return nil, err
+		}
+		if l != nil { // its space may just have been deleted
+			summaries = append(summaries, l.summary())
+		}
+	}
+	return summaries, nil
+}
+
+// badge shows what has become of a night's model, or else that the night is running or has failed.
+func (l *nightlyLoop) badge(n *api.Night) badge {
+	state := n.State
+	if promotion.IsDecided(n) {
+		state, _ = l.Fate(n)
+	}
+	return badge{state, nightTones[state]}
+}
 
 var nightTones = map[string]string{
-	api.NightPromoted:      "good",
 	api.NightRefused:       "warn",
 	api.NightWaiting:       "warn",
 	api.NightFailed:        "bad",
@@ -53,6 +96,8 @@ var nightTones = map[string]string{
 	promotion.InProduction: "good",
 	promotion.Undeployed:   "warn",
 	promotion.RolledBack:   "warn",
+	promotion.Replaced:     "quiet",
+	promotion.PassedOver:   "quiet",
 }
 
 func loopURL(name string) string { return "/loops/" + url.PathEscape(name) }
@@ -94,8 +139,12 @@ func loadLoop(r *request) (page, error) {
 		return page{}, err
 	}
 
-	v := &loopView{loopSummary: loopSummary{l.LoopSummary}, Table: r.loopTable(l)}
-	v.Periods, v.Charts = r.loopCharts(l.curve, days)
+	v := &loopView{loopSummary: l.summary()}
+	v.Table, err = r.loopTable(l)
+	if err != nil {
+		return page{}, err
+	}
+	v.Periods, v.Charts = r.loopCharts(l, days)
 	if r.canSteer(l) {
 		v.Actions = l.actions()
 	}
@@ -104,6 +153,8 @@ func loadLoop(r *request) (page, error) {
 	}
 	if l.Figure != nil && l.Figure.Random {
 		v.Recent = l.Figure
+		v.MeasuredOn = l.LastDecided().Day
+		v.ChangeDay, v.IsSinceChange = l.RecentChange()
 	}
 	if n := l.LastDecided(); n != nil && n.Teacher != nil && n.Teacher.Encoder != "" {
 		v.Teacher = n.Teacher
@@ -134,13 +185,13 @@ type loopModel struct {
 
 // model returns one of the loop's models, or nil. l may be nil.
 func (l *nightlyLoop) model(name string) *loopModel {
-	if l == nil || l.NightOf(name) == nil {
+	if l == nil || l.OriginOf(name) == nil {
 		return nil
 	}
-	m := &loopModel{Loop: loopURL(l.Name), night: l.NightOf(name)}
+	m := &loopModel{Loop: loopURL(l.Name), night: l.OriginOf(name)}
 	m.fixed = l.FixedFigure(m.night)
-	m.Badge.Text, m.Story = l.Fate(m.night)
-	m.Badge.Tone = nightTones[m.Badge.Text]
+	m.Badge = l.badge(m.night)
+	_, m.Story = l.Fate(m.night)
 	return m
 }
 
@@ -189,7 +240,7 @@ func (m *loopModel) firstView() url.Values {
 	return query
 }
 
-// dateByNight gives the points of the loop's models the days of their nights, which may have been played later. l may be nil.
+// dateByNight gives the points of the loop's models the days of their nights, which may have been run later. l may be nil.
 func (l *nightlyLoop) dateByNight(points []api.HistoryPoint) {
 	if l == nil {
 		return
@@ -201,4 +252,35 @@ func (l *nightlyLoop) dateByNight(points []api.HistoryPoint) {
 		}
 	}
 	lists.SortBy(points, func(p api.HistoryPoint) string { return p.At })
+}
+
+// dateEvents does the same for the alerts and the changes of a history. l may be nil.
+func (l *nightlyLoop) dateEvents(h *api.ModelHistory) {
+	if l == nil {
+		return
+	}
+	backdate := func(at string) string { return l.Backdate(parseTime(at)).Format(time.RFC3339) }
+
+	for i := range h.Changes {
+		h.Changes[i].At = backdate(h.Changes[i].At)
+	}
+	for i := range h.Alerts {
+		a := &h.Alerts[i]
+		if day := l.changeDayOf(a); day != "" {
+			a.Since = day + "T00:00:00Z"
+		} else {
+			a.Since = backdate(a.Since)
+		}
+		if a.Until != "" {
+			a.Until = max(a.Since, backdate(a.Until))
+		}
+	}
+}
+
+// changeDayOf returns the date of the change that an alert on the loop's photographs reports, and otherwise "". l may be nil.
+func (l *nightlyLoop) changeDayOf(a *api.Alert) string {
+	if l == nil || a.Rule != api.RulePhotographs {
+		return ""
+	}
+	return l.ChangeDay(parseTime(a.Since))
 }

@@ -60,8 +60,8 @@ type datedPoint struct {
 
 // loopCharts returns the links to the periods, and a chart for each metric of the newest figures. A detector's fixed set
 // may have another metric than its answers. There is no chart until two points have figures.
-func (r *request) loopCharts(curve []promotion.Point, days int) (periods []link, charts []*loopChart) {
-	points := datePoints(curve)
+func (r *request) loopCharts(l *nightlyLoop, days int) (periods []link, charts []*loopChart) {
+	points := datePoints(l.curve)
 	if len(points) == 0 {
 		return nil, nil
 	}
@@ -91,7 +91,7 @@ func (r *request) loopCharts(curve []promotion.Point, days int) (periods []link,
 	}
 	if measured > 1 {
 		metrics := slices.Compact(slices.Concat(random, fixed))
-		charts = lists.Map(metrics, func(metric string) *loopChart { return newLoopChart(points, metric) })
+		charts = lists.Map(metrics, func(metric string) *loopChart { return l.chart(points, metric) })
 	}
 	return r.segments("days", periods...), charts
 }
@@ -120,7 +120,7 @@ func datePoints(curve []promotion.Point) []datedPoint {
 	return points
 }
 
-func newLoopChart(points []datedPoint, metric string) *loopChart {
+func (l *nightlyLoop) chart(points []datedPoint, metric string) *loopChart {
 	points = slices.Clone(points)
 	axis := &timeAxis{isDated: true, start: points[0].at.Add(-day / 2), end: points[len(points)-1].at.Add(day / 2)}
 	low := math.Inf(1)
@@ -154,7 +154,7 @@ func newLoopChart(points []datedPoint, metric string) *loopChart {
 	nights := lists.Filter(points, func(p datedPoint) bool { return p.Entry.Night != nil && promotion.IsDecided(p.Entry.Night) })
 	c.Random = c.draw(nights, values, func(p datedPoint) *api.ModelFigure { return p.Random })
 	c.addColumns(points)
-	c.addMarks(points)
+	c.addMarks(l, points)
 	return c
 }
 
@@ -245,10 +245,10 @@ var markKinds = []badge{
 	{"by hand", "info"},
 }
 
-func (c *loopChart) addMarks(points []datedPoint) {
+func (c *loopChart) addMarks(l *nightlyLoop, points []datedPoint) {
 	marks := map[string][]loopMark{}
 	for _, p := range points {
-		row := newLoopRow(p.Point)
+		row := l.row(p.Point)
 		add := func(kind, title string) {
 			marks[kind] = append(marks[kind], loopMark{p.x, p.Day + ": " + title, row.URL})
 		}

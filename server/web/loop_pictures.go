@@ -63,6 +63,9 @@ type glimpse struct {
 	// URL leads to all samples.
 	URL     string
 	Gallery deferred[gallery]
+
+	// digests, if set, has the beginnings of the digests of the samples to show.
+	digests []string
 }
 
 func (p *loopPictures) load(r *request, l *nightlyLoop) {
@@ -114,12 +117,17 @@ func (g *glimpse) load(r *request, loader *deferredLoader, space, name string, f
 		Total   int64
 	}
 
+	condition := "true"
+	if g.digests != nil {
+		condition = queries.Text("has_digest_start", g.digests)
+	}
+
 	g.Gallery.load(loader, func(ctx context.Context) (out gallery, _ error) {
 		tables, err := r.tables(ctx, space)
 		if err != nil {
 			return out, err
 		}
-		query := queries.Text("glimpse_of_rounds", tables.Schema, name, first, last, glimpseSize)
+		query := queries.Text("glimpse_of_rounds", tables.Schema, name, first, last, condition, glimpseSize)
 		rows, err := cachedCurrent(ctx, r, []any{query}, func(ctx context.Context) ([]row, error) {
 			return verdicts.Rows[row](ctx, &tables, query)
 		})

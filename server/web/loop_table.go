@@ -31,14 +31,19 @@ type loopRow struct {
 	URL, Text string
 	// Fixed is the figure of the row's model, and Random that of the models in production.
 	Fixed, Random tableFigure
-	Asked         int
-	Actions       []form
+	// Asked counts the labels that the night has asked for, and Audited those that audits have asked for its photographs.
+	Asked, Audited int
+	Actions        []form
 }
 
 // tableFigure is a figure, with its set or its days as a note.
 type tableFigure struct{ Value, Note string }
 
-func (r *request) loopTable(l *nightlyLoop) loopTable {
+func (r *request) loopTable(l *nightlyLoop) (loopTable, error) {
+	audited, err := r.auditedLabels(l)
+	if err != nil {
+		return loopTable{}, err
+	}
 	points := slices.Clone(l.curve)
 	slices.Reverse(points)
 
@@ -47,7 +52,7 @@ func (r *request) loopTable(l *nightlyLoop) loopTable {
 	isFoldable := func(i int) bool {
 		n := points[i].Entry.Night
 		isCurrent := n == l.Standing.Last() || n == l.Champion() || n == l.Deployed()
-		return r.query("nights") == "" && !isCurrent && isUneventful(points[i:])
+		return r.query("nights") == "" && !isCurrent && l.isUneventful(points[i:])
 	}
 	for first := 0; first < len(points); first = runs[len(runs)-1][1] {
 		end := first
@@ -65,7 +70,9 @@ func (r *request) loopTable(l *nightlyLoop) loopTable {
 	canSteer := r.canSteer(l)
 	for _, run := range lists.Head(runs[min(r.offset(), len(runs)):], pageSize) {
 		own := points[run[0]:run[1]]
-		row := newLoopRow(own[0])
+		row := l.row(own[0])
+		row.Asked = lists.SumOf(own, func(p promotion.Point) int { return l.photographsOf(p).AskedLabels })
+		row.Audited = lists.SumOf(own, func(p promotion.Point) int { return audited[l.photographsOf(p).Dataset] })
 		if len(own) > 1 {
 			row.fold(own)
 			row.URL = r.with("nights", "all", "offset", strconv.Itoa(run[0])) + "#nights"
@@ -74,13 +81,35 @@ func (r *request) loopTable(l *nightlyLoop) loopTable {
 		}
 		table.Rows = append(table.Rows, row)
 	}
-	return table
+	return table, nil
+}
+
+// auditedLabels counts the labels that audits have asked for, by the dataset version of their photographs.
+func (r *request) auditedLabels(l *nightlyLoop) (map[string]int, error) {
+	requests, err := r.API.LabelRequests(r.Context(), l.Name, false /* open */)
+	audited := map[string]int{}
+	for _, request := range requests {
+		if strings.HasPrefix(request.Name, promotion.AuditPrefix) {
+			audited[humanize.Versioned(request.Dataset, request.Version)] += request.Total
+		}
+	}
+	return audited, err
+}
+
+// photographsOf returns the record of a point's photographs, which may be zero. Those of a night that was run again count
+// only for its last run.
+func (l *nightlyLoop) photographsOf(p promotion.Point) api.NightPhotographs {
+	n := p.Entry.Night
+	if n == nil || n.Photographs == nil || l.IsDiscarded(n) {
+		return api.NightPhotographs{}
+	}
+	return *n.Photographs
 }
 
 // isUneventful reports whether the first of some points, the newest first, is a night that has only promoted its model.
-func isUneventful(points []promotion.Point) bool {
+func (l *nightlyLoop) isUneventful(points []promotion.Point) bool {
 	n := points[0].Entry.Night
-	if n == nil || n.State != api.NightPromoted || len(points) == 1 {
+	if n == nil || n.State != api.NightPromoted || l.badge(n).Text != promotion.Replaced || len(points) == 1 {
 		return false
 	}
 	hasTolerated := slices.ContainsFunc(n.Comparisons, func(c api.NightComparison) bool { return c.IsTolerated })
@@ -99,28 +128,37 @@ func describeEvents(n *api.Night) string {
 	return text
 }
 
-func newLoopRow(p promotion.Point) loopRow {
+// row returns the row of one point, without its labels and actions.
+func (l *nightlyLoop) row(p promotion.Point) loopRow {
 	e := p.Entry
-	row := loopRow{Day: p.Day, Badge: entryBadge(e), Text: describeEntry(e)}
+	n := e.Night
+	if n == nil {
+		return actionRow(p)
+	}
+
+	row := loopRow{ID: "entry-" + anchorOf(n.Version()), Day: n.Version(), Badge: l.badge(n), Text: sentence(n.Reason)}
+	if promotion.IsDecided(n) {
+		row.Text = "The model " + l.DescribeDecision(n)
+		row.URL = modelURL(n.Model.Name, nil)
+		row.Fixed = newTableFigure(promotion.FixedFigure(n))
+		row.Random = newTableFigure(p.Random)
+	}
+	if l.IsDiscarded(n) {
+		row.Text += " The night was run again."
+	}
+	row.Text = strings.TrimSpace(row.Text + describeEvents(n))
+	return row
+}
+
+func actionRow(p promotion.Point) loopRow {
+	e := p.Entry
+	row := loopRow{Day: p.Day, Badge: badge{strings.ReplaceAll(e.Action, "_", " "), nightTones[e.Action]}, Text: describeAction(e)}
 	row.ID = "entry-" + anchorOf(p.Day, e.Action, e.Model, e.Reason, e.At)
 	if e.Model != "" {
 		row.URL = modelURL(e.Model, nil)
 	}
 	if p.Production != nil && p.Production.Model.Name == e.Model {
 		row.Fixed = newTableFigure(p.Fixed)
-	}
-
-	n := e.Night
-	if n == nil {
-		return row
-	}
-	if n.Photographs != nil {
-		row.Asked = n.Photographs.AskedLabels
-	}
-	if promotion.IsDecided(n) {
-		row.URL = modelURL(n.Model.Name, nil)
-		row.Fixed = newTableFigure(promotion.FixedFigure(n))
-		row.Random = newTableFigure(p.Random)
 	}
 	return row
 }
@@ -130,7 +168,6 @@ func (row *loopRow) fold(run []promotion.Point) {
 	row.FirstDay = run[len(run)-1].Day
 	row.Badge = badge{fmt.Sprint(len(run), " promoted"), "quiet"}
 	row.Text = "Each model passed its tests, and nothing else changed."
-	row.Asked = lists.SumOf(run, func(p promotion.Point) int { return newLoopRow(p).Asked })
 
 	figures := lists.Filter(lists.Map(run, func(p promotion.Point) *api.ModelFigure { return p.Fixed }),
 		func(f *api.ModelFigure) bool { return f != nil })
@@ -143,19 +180,8 @@ func (row *loopRow) fold(run []promotion.Point) {
 	}
 }
 
-func entryBadge(e *api.LoopEntry) badge {
-	if e.Night != nil {
-		return badge{e.Night.State, nightTones[e.Night.State]}
-	}
-	return badge{strings.ReplaceAll(e.Action, "_", " "), nightTones[e.Action]}
-}
-
-// describeEntry gives the reason of a night's state, or of an action.
-func describeEntry(e *api.LoopEntry) string {
-	if n := e.Night; n != nil {
-		return strings.TrimSpace(sentence(n.Reason) + describeEvents(n))
-	}
-
+// describeAction gives the model, the author and the reason of an action.
+func describeAction(e *api.LoopEntry) string {
 	author := e.Author
 	if e.IsAutomatic {
 		author = "the loop"

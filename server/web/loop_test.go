@@ -13,6 +13,7 @@ import (
 	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
+	"hone/server/report/describe"
 )
 
 // loopHistory builds the entries of the loop lab. Its first night is that of 1 March 2025.
@@ -61,7 +62,7 @@ func (h loopHistory) ui(responses map[string]any) *Handler {
 
 func (h loopHistory) charts() []*loopChart {
 	r := &request{Request: &http.Request{URL: &url.URL{}}}
-	_, charts := r.loopCharts(promotion.Curve(h), 0)
+	_, charts := r.loopCharts(&nightlyLoop{Standing: promotion.Replay(h), curve: promotion.Curve(h)}, 0)
 	return charts
 }
 
@@ -232,5 +233,97 @@ func TestARollbackFromThePageIsRemoteAndAppliesToTheModelThatWasSeen(t *testing.
 	want := api.LoopEntry{Action: api.LoopRollback, Model: modelOfLoop(1), IsRemote: true, Steer: api.Steer{Author: "web", Reason: "too slow"}}
 	if len(posted) != 1 || posted[0].LoopEntry != want || posted[0].Revision != 2 {
 		t.Errorf("got %+v, want only %+v", posted, want)
+	}
+}
+
+// answered gives the last night a figure from answers for the photographs since a night.
+func (h loopHistory) answered(since int, accuracy float64) loopHistory {
+	n := h[len(h)-1].Night
+	figure := api.ModelFigure{EvalSet: promotion.AnswersSet, Random: true, Value: accuracy, Examples: 30}
+	figure.FirstDay = dayOfLoop(since)
+	figure.LastDay = n.Day
+	n.Figures = append(n.Figures, figure)
+	return h
+}
+
+// changed says that the last night has noticed a change of the photographs.
+func (h loopHistory) changed() loopHistory {
+	h[len(h)-1].Night.Photographs = &api.NightPhotographs{Changed: true}
+	return h
+}
+
+// expectPart is like expect, for the part of a page from one text to the next.
+func expectPart(t *testing.T, ui *Handler, target, from, to string, texts ...string) {
+	t.Helper()
+	w := visit(ui, target, nil)
+	_, rest, _ := strings.Cut(w.Body.String(), from)
+	part, _, _ := strings.Cut(rest, to)
+	w.Body.Reset()
+	w.Body.WriteString(part)
+	expect(t, w, http.StatusOK, texts...)
+}
+
+func TestALoopsHeadlineHasTheAccuracySinceThePhotographsChanged(t *testing.T) {
+	changed := func() loopHistory { return loopHistory{}.promoted(.9, .9).changed().promoted(.9).answered(1, .888) }
+	measured := changed().answered(2, .621).ui(nil)
+
+	expectPart(t, measured, "/loops/lab", `id="recent"`, "</div>",
+		"Since the photographs changed", "62.1%", "30 answers, as of", "!88.8%", "!too few")
+	expectPart(t, measured, "/loops/lab", `id="curve"`, `id="details"`, "recent photographs <b>62.1%", `>62.1%<span`, "!88.8%")
+	expectPart(t, changed().ui(nil), "/loops/lab", `id="recent"`, "</div>", "88.8%", "too few answers since a change", dayOfLoop(2))
+}
+
+func TestALoopsPageShowsWhatHasBecomeOfEachModel(t *testing.T) {
+	ui := loopHistory{}.promoted(.9, .9, .9).rollback(2).ui(nil)
+
+	expectPart(t, ui, "/loops/lab", `id="today"`, "</section>", `badge warn">rolled back`, "HONE_SERVER")
+	for number, state := range map[int]string{1: promotion.Replaced, 2: promotion.InProduction, 3: promotion.RolledBack} {
+		expectPart(t, ui, "/loops/lab", `id="entry-`+anchorOf(dayOfLoop(number)), "</tr>", `">`+state+"</span>")
+	}
+}
+
+func TestARefusalStaysAfterItsNightIsRunAgain(t *testing.T) {
+	again := loopHistory{}.promoted(.9, .9)[1]
+	again.Night.Replays = 1
+	again.Night.Model.Name += ".2"
+	h := append(loopHistory{}.promoted(.9).nights(api.NightRefused, .1), again)
+	models := []api.Model{{ModelLine: "lab", Version: dayOfLoop(2)}}
+	ui := h.ui(map[string]any{"GET /v1/models": api.ModelList{Models: models}})
+
+	expect(t, visit(ui, "/loops/lab", nil), http.StatusOK, `badge warn">refused`, "The night was run again.", "!Put lab@2025-03-02 into")
+	expect(t, visit(ui, "/models", nil), http.StatusOK, `lab@2025-03-02</a> <span class="badge warn">refused`)
+}
+
+func TestALoopsTableCountsTheLabelsOfAudits(t *testing.T) {
+	h := loopHistory{}.promoted(.9)
+	h[0].Night.Photographs = &api.NightPhotographs{Dataset: "camera@1", AskedLabels: 5}
+	request := func(name string, total int) api.LabelRequest {
+		return api.LabelRequest{LabelQuestion: api.LabelQuestion{Name: name, Dataset: "camera", Version: 1}, Total: total}
+	}
+	requests := api.LabelRequestList{Requests: []api.LabelRequest{request("night-1", 5), request(promotion.AuditPrefix+"1", 40)}}
+
+	expect(t, visit(h.ui(map[string]any{"GET /v1/label-requests": requests}), "/loops/lab", nil), http.StatusOK,
+		`5<span class="note">+ 40 in an audit`)
+}
+
+func TestTheLoopItsHistoryAndAnAlertGiveAChangeOneDate(t *testing.T) {
+	h := loopHistory{}.promoted(.9, .9).changed().promoted(.9)
+	for i := range h {
+		h[i].At = fmt.Sprintf("2026-01-01T10:0%d:00Z", i+1)
+	}
+	alert := api.Alert{ID: "a", Rule: api.RulePhotographs, Space: "lab", Since: "2026-01-01T10:01:30Z"}
+	ui := h.ui(map[string]any{"GET /v1/alerts": api.AlertList{Alerts: []api.Alert{alert}}})
+	history := api.ModelHistory{Alerts: []api.Alert{alert}}
+	history.Alerts[0].Until = "2026-01-01T10:02:30Z"
+
+	(&nightlyLoop{Standing: promotion.Replay(h)}).dateEvents(&history)
+
+	expect(t, visit(ui, "/loops/lab", nil), http.StatusOK, "noticed on 2025-03-02")
+	expect(t, visit(ui, "/alerts/a", nil), http.StatusOK, "noticed on 2025-03-02", "!2026-01-01")
+	if since := history.Alerts[0].Since; !strings.HasPrefix(since, "2025-03-02") {
+		t.Errorf("in the history, the alert begins on %s", since)
+	}
+	if got := describe.AlertChange(&history.Alerts[0]); got != "Ended on 2025-03-03." {
+		t.Errorf("the history says %q of the alert", got)
 	}
 }

@@ -82,7 +82,10 @@ func loadOverview(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	v.Loops = lists.Map(loops, func(l api.LoopSummary) loopSummary { return loopSummary{l} })
+	v.Loops, err = r.loopSummaries(loops)
+	if err != nil {
+		return page{}, err
+	}
 	v.Experiments, err = r.experiments()
 	if err != nil {
 		return page{}, err

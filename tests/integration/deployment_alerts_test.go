@@ -240,6 +240,10 @@ func TestDarkerPhotographsRaiseAnAlertThatShowsExamplesAndEndsC49(t *testing.T) 
 	if n := examples(alert.Command); n != 6 || !strings.Contains(alert.Command, "datasets/photographs/5?") {
 		t.Errorf("%s shows %d examples, want 6 of version 5", alert.Command, n)
 	}
+	await.For(t, "the same examples on the alert's page", func() error {
+		n := examples("alerts/" + alert.Alert)
+		return await.That(n == 6, n)
+	})
 
 	// After an erasure, the same alert shows other examples (C35).
 	y.expect("sample erase --space yard --where example<'frame-4'AND(round=5) --reason asked --yes", 0)

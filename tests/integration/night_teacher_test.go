@@ -89,7 +89,7 @@ func TestATeachersGuessesTrainTheModelButAreNoLabelsC35(t *testing.T) {
 	result := p.play(3, "sound", api.NightPromoted, "weak")
 
 	model := result.Night.Model
-	requireOutput(t, result.Loop.Teacher+result.Loop.Quality, "(edge descriptor) are on", "leads production", "random answers")
+	requireOutput(t, result.Loop.Teacher+result.Loop.Quality, "(edge descriptor) are on", "leads production", "weighted answers")
 	if model.Labels+model.Guesses != 90-11 || model.Guesses < 10 || model.Samples != 30 {
 		t.Errorf("of 90 photographs, 11 are erased, and the model is %+v", model)
 	}

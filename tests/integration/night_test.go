@@ -523,7 +523,7 @@ else:
 	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(3))
 
 	p.requireFile("hone-results/production/model", "Axle a b")
-	requireOutput(t, stdout, "from 22 random answers")
+	requireOutput(t, stdout, "from 22 weighted answers")
 	if !regexp.MustCompile(`production had 100\.0% accuracy`).MatchString(stdout) {
 		t.Errorf("the first model has every photograph of the second day right, but the night says:\n%s", stdout)
 	}

@@ -9,31 +9,28 @@ type Point struct {
 	Day string
 	// Production is the night of the deployed model. It is nil before the first deployment.
 	Production *api.Night
-	// Fixed is the figure of that model. Random is the one of the models in production that a night has measured. Either
-	// may be nil.
+	// Fixed is the figure of that model. Random is the night's [CurrentFigure]. Either may be nil.
 	Fixed, Random *api.ModelFigure
 }
 
-// Curve returns a point for each night and action, in the order of the history.
+// Curve returns a point for each night and action, in the order of the history. A night that was run again has one for each run.
 func Curve(entries []api.LoopEntry) (curve []Point) {
-	s := newStanding()
-	for _, e := range current(entries) {
-		s.add(e)
+	replay(entries, func(s *Standing, e *api.LoopEntry) {
 		isDelivery := e.Action == api.LoopDeployed || e.Action == api.LoopDeployFailed
 		if isDelivery && curve != nil { // it completes the entry before it
 			curve[len(curve)-1].setProduction(s)
 		}
 		if e.Action == api.LoopDeployed {
-			continue
+			return
 		}
 
 		p := Point{Entry: e, Day: dayOf(e)}
 		p.setProduction(s)
 		if e.Night != nil && IsDecided(e.Night) {
-			p.Random = RecentFigure(e.Night)
+			p.Random = CurrentFigure(e.Night)
 		}
 		curve = append(curve, p)
-	}
+	})
 	return curve
 }
 

@@ -4,6 +4,8 @@
 // [Replay] reads the entries. [Standing.Decide] has the rule: a model is promoted unless it is significantly worse than
 // the champion on any real set, or than the best earlier model on the fixed set, or has lost a class.
 // [Standing.Deployed] is the model in production, which is the champion once its deployment has succeeded.
+// [Standing.Fate] is what has become of any model, [CurrentFigure] how good production is, and [Standing.ChangeDay] the date
+// of a change of the photographs.
 //
 // # Rules guarded here
 //

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"hone/api"
 )
@@ -56,8 +55,7 @@ func (s *Standing) Problems(name string) (problems []Problem) {
 				"with hone model promote %s.", name, len(s.Refused), refused.Reason, refused.Day)
 	}
 	if n := s.waiting; n != nil && s.Hold == nil {
-		reason := strings.Replace(n.Reason, isHeld, ", and production was held on its night", 1)
-		add("waiting", "hone model promote "+n.Day+" --reason TEXT", "Model %s waits for a person: %s.", n.Model.Name, reason)
+		add("waiting", "hone model promote "+n.Day+" --reason TEXT", "Model %s waits for a person: %s.", n.Model.Name, s.reasonOf(n))
 	}
 	if s.IsOnProbation() {
 		add("restored", "hone model release", "The loop %s has restored %s, because %s. Check the training. No model is promoted "+

@@ -31,12 +31,35 @@ func datedFigures(n *api.Night) []api.ModelFigure {
 	return lists.Filter(n.Figures, func(f api.ModelFigure) bool { return f.FirstDay != "" })
 }
 
-// figure returns production's figure on recent photographs, or else that of its model on the fixed set.
+// CurrentFigure returns production's figure on the photographs since they last changed, as a night has measured it. Without
+// a recent change, or with too few answers since, it is the [RecentFigure]. It may be nil.
+func CurrentFigure(n *api.Night) *api.ModelFigure {
+	if figures := datedFigures(n); len(figures) > 1 {
+		return &figures[1]
+	}
+	return RecentFigure(n)
+}
+
+// figure returns the last night's [CurrentFigure], or else that of production's model on the fixed set.
 func (s *Standing) figure() *api.ModelFigure {
 	if figures := datedFigures(s.LastDecided()); len(figures) > 0 {
-		return &figures[0]
+		return &figures[len(figures)-1]
 	}
 	return s.FixedFigure(s.Deployed())
+}
+
+// RecentChange returns the day on which a night last noticed a change of the photographs, if the last night's figure on all
+// recent days includes earlier ones. Otherwise it returns "". isMeasured is set if the days since have a figure of their own.
+func (s *Standing) RecentChange() (day string, isMeasured bool) {
+	change := s.LastChange()
+	if change == nil || s.LastDecided() == nil {
+		return "", false
+	}
+	figures := datedFigures(s.LastDecided())
+	if len(figures) == 0 || change.Day <= figures[0].FirstDay {
+		return "", false
+	}
+	return change.Day, len(figures) > 1 && figures[1].FirstDay >= change.Day
 }
 
 // fall returns production's newest figure and one of the days before, if the newest is lower and their intervals do not
@@ -82,7 +105,7 @@ func DescribeFigure(f *api.ModelFigure) string {
 		text += fmt.Sprintf(" on %s of %s%s", humanize.Count(f.Examples, "random photograph"), days,
 			strings.Replace(interval, "(", "(95% interval: ", 1))
 	case f.Random:
-		text += fmt.Sprintf("%s on the photographs of %s, from %s", interval, days, humanize.Count(f.Examples, "random answer"))
+		text += fmt.Sprintf("%s on the photographs of %s, from %s", interval, days, humanize.Count(f.Examples, "weighted answer"))
 	case f.Examples > 0:
 		text += interval + " on the " + humanize.Count(f.Examples, "example") + " of the fixed set " + f.EvalSet
 	default:
@@ -99,22 +122,30 @@ func (s *Standing) describeQuality(f *api.ModelFigure) string {
 		return "It has no figure on a held-out set."
 	}
 	text := DescribeFigure(f) + "."
-	change := s.LastChange()
+	night := s.LastDecided()
 	if !f.Random {
 		text = f.Model + " has " + text
-		if change != nil {
-			text += fmt.Sprintf(" The photographs changed around %s, so that set may no longer resemble them.", change.Day)
+		if change := s.LastChange(); change != nil {
+			text += fmt.Sprintf(" The photographs have changed (noticed on %s), so that set may no longer resemble them.", change.Day)
 		}
-		return text + humanize.Optional(" Recent photographs give no figure, because %s.", whyNoFigure(s.LastDecided()))
+		if why := whyNoFigure(night); why != "" {
+			text += fmt.Sprintf(" Recent photographs give no figure, because on the night of %s %s.", night.Day, why)
+		}
+		return text
 	}
 
-	text = "The models in production had " + text + describeAnswers(f)
-	if figures := datedFigures(s.LastDecided()); len(figures) > 1 {
-		text += fmt.Sprintf(" Since the photographs changed: %s.%s", DescribeFigure(&figures[1]), describeAnswers(&figures[1]))
-	} else if change != nil && change.Day > f.FirstDay {
-		text += fmt.Sprintf(" The photographs changed around %s, and have too few answers since.", change.Day)
+	text = "models in production had " + text + describeAnswers(f)
+	day, isMeasured := s.RecentChange()
+	switch {
+	case isMeasured:
+		text = fmt.Sprintf("Since the photographs changed (noticed on %s), the %s With the earlier days, they had %s.",
+			day, text, DescribeFigure(RecentFigure(night)))
+	case day != "":
+		text = fmt.Sprintf("The %s The photographs have changed (noticed on %s), and have too few answers since.", text, day)
+	default:
+		text = "The " + text
 	}
-	return text
+	return text + fmt.Sprintf(" Answers given after the night of %s count from the next night on.", night.Day)
 }
 
 func describeAnswers(f *api.ModelFigure) string {
@@ -134,15 +165,15 @@ func whyNoFigure(n *api.Night) string {
 	case p == nil || p.NeededAnswers == 0:
 		return ""
 	case p.LastAnswered == "":
-		return "none has an answer yet"
+		return "none had an answer"
 	case p.LastAnswered < DaysBefore(n.Day, MaxAnswerAge):
-		return "the newest answer is for a photograph of " + p.LastAnswered
+		return "the newest answer was for a photograph of " + p.LastAnswered
 	case p.Answers < p.NeededAnswers:
-		return fmt.Sprintf("they have %d of the %d answers that it needs", p.Answers, p.NeededAnswers)
+		return fmt.Sprintf("they had %d of the %d answers that it needs", p.Answers, p.NeededAnswers)
 	case n.Teacher == nil: // a detector has none
-		return "no answer has an object"
+		return "no answer had an object"
 	}
-	return "only doubtful ones have answers"
+	return "only doubtful ones had answers"
 }
 
 // DescribeLead completes a sentence whose subject is a model.

@@ -22,6 +22,9 @@ const (
 // AnswersSet is the name under which the history has the results on answers. The server has no outcomes for it (C40).
 const AnswersSet = "answers"
 
+// AuditPrefix begins the names of an audit's label requests.
+const AuditPrefix = "audit-"
+
 // MeanPrecision is the metric of the detectors' results that a night computes itself.
 const MeanPrecision = "map50"
 
@@ -61,37 +64,44 @@ type Standing struct {
 	fixed map[string]*api.ModelFigure
 	// waiting is the newest decided night, if its model waits for a person.
 	waiting *api.Night
+	// discarded has the decided nights that were run again. The project no longer has their models.
+	discarded []*api.Night
+	// records has the entries of all nights, including the discarded ones, in the order of the history.
+	records []*api.LoopEntry
 	// unknown is the last night's UnknownModel, unless a model has been promoted since.
 	unknown string
 }
 
 // Replay returns the state after a loop's entries, to which it refers.
 func Replay(entries []api.LoopEntry) *Standing {
-	s := newStanding()
-	for _, e := range current(entries) {
-		s.add(e)
-	}
-	lists.SortBy(s.Nights, func(n *api.Night) int { return n.Number })
-	return s
+	return replay(entries, func(*Standing, *api.LoopEntry) {})
 }
 
-// current returns the entries without the nights that were played again.
-func current(entries []api.LoopEntry) (kept []*api.LoopEntry) {
+// replay is like [Replay], and calls visit after each entry.
+func replay(entries []api.LoopEntry, visit func(*Standing, *api.LoopEntry)) *Standing {
 	replays := map[string]int{} // by day
 	for _, e := range entries {
 		if e.Night != nil {
 			replays[e.Night.Day] = e.Night.Replays
 		}
 	}
-	for i, e := range entries {
-		if e.Night == nil || e.Night.Replays == replays[e.Night.Day] {
-			kept = append(kept, &entries[i])
-		}
-	}
-	return kept
-}
 
-func newStanding() *Standing { return &Standing{fixed: map[string]*api.ModelFigure{}} }
+	s := &Standing{fixed: map[string]*api.ModelFigure{}}
+	for i := range entries {
+		e := &entries[i]
+		if e.Night != nil {
+			s.records = append(s.records, e)
+		}
+		if e.Night != nil && e.Night.Replays != replays[e.Night.Day] {
+			s.discarded = append(s.discarded, e.Night)
+		} else {
+			s.add(e)
+		}
+		visit(s, e)
+	}
+	lists.SortBy(s.Nights, func(n *api.Night) int { return n.Number })
+	return s
+}
 
 func (s *Standing) add(e *api.LoopEntry) {
 	if e.Night == nil {
@@ -133,7 +143,7 @@ func (s *Standing) addAction(e *api.LoopEntry) {
 			s.Promoted = s.Promoted[:len(s.Promoted)-1]
 		}
 		if e.Action == api.LoopRollback { // the next model may have the same fault
-			s.Hold = cmp.Or(s.Hold, e)
+			s.holdAfter(e)
 		}
 		s.rivals = nil
 		s.chosen = append(s.chosen, night)
@@ -144,6 +154,13 @@ func (s *Standing) addAction(e *api.LoopEntry) {
 		s.Hold = nil
 	case api.LoopDeployed, api.LoopDeployFailed:
 		s.addDelivery(e)
+	}
+}
+
+// holdAfter holds production after a rollback. A person's earlier hold stays, unless both entries are a person's rollbacks.
+func (s *Standing) holdAfter(rollback *api.LoopEntry) {
+	if s.Hold == nil || (s.Hold.Action == api.LoopRollback && !rollback.IsAutomatic) {
+		s.Hold = rollback
 	}
 }
 
@@ -173,13 +190,13 @@ func (s *Standing) NightOn(day string) *api.Night {
 	return night
 }
 
-// CheckReplay returns a conflict unless a decided night may be played again. Later entries must not depend on its model.
+// CheckReplay returns a conflict unless a decided night may be run again. Later entries must not depend on its model.
 func (s *Standing) CheckReplay(n *api.Night) error {
 	switch {
 	case slices.Contains(s.Promotions, n):
-		return loop.Conflict("", "the model of %s has been in production, so its night cannot be played again", n.Day)
+		return loop.Conflict("", "the model of %s has been in production, so its night cannot be run again", n.Day)
 	case n != s.Last():
-		return loop.Conflict("", "only the last night can be played again, which is that of %s", s.Last().Day)
+		return loop.Conflict("", "only the last night can be run again, which is that of %s", s.Last().Day)
 	}
 	return nil
 }
@@ -189,6 +206,15 @@ func (s *Standing) NightOf(model string) *api.Night {
 	night, _ := lists.First(s.Nights, func(n *api.Night) bool { return IsDecided(n) && n.Model.Name == model })
 	return night
 }
+
+// OriginOf is like [Standing.NightOf], but also finds a night that was run again, whose model cannot be promoted.
+func (s *Standing) OriginOf(model string) *api.Night {
+	night, _ := lists.First(s.discarded, func(n *api.Night) bool { return IsDecided(n) && n.Model.Name == model })
+	return cmp.Or(s.NightOf(model), night)
+}
+
+// IsDiscarded reports whether a night was run again.
+func (s *Standing) IsDiscarded(n *api.Night) bool { return slices.Contains(s.discarded, n) }
 
 // Champion returns the night of the model that was last promoted or restored, or nil. New models are compared with it. It
 // is in production only once it is [Standing.Deployed].
@@ -235,10 +261,12 @@ func FixedFigure(n *api.Night) *api.ModelFigure {
 }
 
 // FixedFigure returns the newest result of a night's model on the fixed set, or nil.
-func (s *Standing) FixedFigure(n *api.Night) *api.ModelFigure { return s.fixed[n.Model.Name] }
+func (s *Standing) FixedFigure(n *api.Night) *api.ModelFigure {
+	return cmp.Or(s.fixed[n.Model.Name], FixedFigure(n))
+}
 
-// RecentFigure returns production's figure on recent photographs as a night has measured it, or nil. The stored nights of
-// 0.7 have figures on any number of random labels, and for models outside production.
+// RecentFigure returns production's figure on all recent photographs as a night has measured it, or nil. The stored nights
+// of 0.7 have figures on any number of random labels, and for models outside production.
 func RecentFigure(n *api.Night) *api.ModelFigure {
 	return lists.Find(n.Figures, func(f *api.ModelFigure) bool {
 		return f.Random && (f.EvalSet == AnswersSet || f.Examples >= MinAnswers)

@@ -160,6 +160,9 @@ func TestOnlyTheLastNightsDatedFigureDescribesProduction(t *testing.T) {
 	const fixed = "m@1 has 90.0% accuracy on the 100 examples of the fixed set test@1."
 	dated := api.ModelFigure{Model: "m@1", Random: true, Value: .4, Examples: 30, FirstDay: "day-1", LastDay: "day-2"}
 	undated := api.ModelFigure{Model: "m@1", Random: true, Value: .4, Examples: 100} // as 0.7 has stored it
+	later := func(day string) string {
+		return " Answers given after the night of " + day + " count from the next night on."
+	}
 
 	h := history{}.promoted(.9)
 	for _, c := range []struct {
@@ -168,9 +171,9 @@ func TestOnlyTheLastNightsDatedFigureDescribesProduction(t *testing.T) {
 		want    string
 	}{
 		{[]api.ModelFigure{undated}, false, fixed},
-		{[]api.ModelFigure{dated}, false, "40.0% accuracy on the photographs of day-1 to day-2, from 30 random answers."},
-		{[]api.ModelFigure{dated}, true, "from 30 random answers. The photographs changed around day-4, and have too few answers since."},
-		{nil, false, fixed + " The photographs changed around day-4, so that set may no longer resemble them."},
+		{[]api.ModelFigure{dated}, false, "40.0% accuracy on the photographs of day-1 to day-2, from 30 weighted answers." + later("day-3")},
+		{[]api.ModelFigure{dated}, true, "The photographs have changed (noticed on day-4), and have too few answers since." + later("day-4")},
+		{nil, false, fixed + " The photographs have changed (noticed on day-4), so that set may no longer resemble them."},
 	} {
 		h = h.night(api.NightRefused, 0)
 		n := h[len(h)-1].Night
@@ -345,5 +348,68 @@ func TestAnAcceptedFallCoversItsOwnIntervalOnly(t *testing.T) {
 
 	if !fall(.55, .65).IsCoveredBy(accepted) || fall(.4, .5).IsCoveredBy(accepted) {
 		t.Error("only a figure below the accepted interval should be news")
+	}
+}
+
+func TestProductionsFigureIsThatSinceThePhotographsChanged(t *testing.T) {
+	h := history{}.promoted(.9, .9, .9)
+	h[1].Night.Photographs = &api.NightPhotographs{Changed: true}
+	h[2].Night.Figures = append(h[2].Night.Figures,
+		api.ModelFigure{EvalSet: AnswersSet, Random: true, Value: .888, Examples: 149, FirstDay: "day-1", LastDay: "day-3"},
+		api.ModelFigure{EvalSet: AnswersSet, Random: true, Value: .621, Examples: 30, FirstDay: "day-2", LastDay: "day-3"})
+
+	summary := Replay(h).Summary("m")
+
+	if summary.Figure.Value != .621 || Curve(h)[2].Random.Value != .621 {
+		t.Errorf("the summary has %v and the curve %v, want 0.621", summary.Figure.Value, Curve(h)[2].Random.Value)
+	}
+	const start = "Since the photographs changed (noticed on day-2), the models in production had 62.1%"
+	if !strings.HasPrefix(summary.Quality, start) || !strings.Contains(summary.Quality, "With the earlier days, they had 88.8%") {
+		t.Errorf("the summary says: %s", summary.Quality)
+	}
+}
+
+func TestAModelsStoryMentionsAHoldOnlyAsLongAsItLasts(t *testing.T) {
+	h := history{}.promoted(.9).act(api.LoopHold, "").night(api.NightWaiting, .9)
+	h[2].Night.Reason = "it passed" + isHeld
+	released := slices.Clip(h).act(api.LoopRelease, "")
+
+	for name, c := range map[string]struct {
+		history history
+		want    string
+	}{
+		"held":     {h, "but production is held"},
+		"released": {released, "and production was held on its night"},
+		"promoted": {slices.Clip(released).act(api.LoopPromote, "m@2"), "and production was held on its night"},
+	} {
+		if got := Replay(c.history).Summary("m").Decision; !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestTheStepOfAHoldQuotesOnlyTheRollbackThatChoseTheChampion(t *testing.T) {
+	rollback := func(h history, model, reason string) history {
+		return append(slices.Clip(h), api.LoopEntry{Action: api.LoopRollback, Model: model, Steer: api.Steer{Reason: reason}})
+	}
+	first := rollback(history{}.promoted(.9, .9, .9), "m@2", "too slow")
+
+	for want, h := range map[string]history{
+		"Production was rolled back (too slow),":     first,
+		"Production was rolled back (too large),":    rollback(first, "m@1", "too large"),
+		"Production is still held after a rollback,": slices.Clip(first).act(api.LoopPromote, "m@3"),
+	} {
+		if steps := Replay(h).Summary("m").Steps; len(steps) != 1 || !strings.HasPrefix(steps[0].Summary, want) {
+			t.Errorf("got %+v, want %q", steps, want)
+		}
+	}
+}
+
+func TestTheCostOfANightTellsElapsedTimeFromGeneratorTime(t *testing.T) {
+	night := &api.Night{Day: "day-1", Seconds: 112.4, Generated: 100, Cost: api.Cost{GPUSeconds: 138}}
+
+	const want = "The night of day-1 took 112.4 s. It generated 100 samples in 2.3 min, summed over all generator slots."
+	if got := describeCost(night); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -130,9 +130,7 @@ const (
 // Fate returns the state of a decided night's model today. story explains it, and completes a sentence whose subject is the
 // model.
 func (s *Standing) Fate(n *api.Night) (state, story string) {
-	verbs := map[string]string{api.NightPromoted: "was promoted", api.NightRefused: "was refused", api.NightWaiting: "was left to a person"}
-	story = fmt.Sprintf("%s, because %s.", verbs[n.State], n.Reason)
-
+	story = s.DescribeDecision(n)
 	if n == s.Champion() && s.unknown == "" && s.promotion.Night == nil {
 		story += " " + s.describePromotion()
 	}
@@ -148,10 +146,29 @@ func (s *Standing) Fate(n *api.Night) (state, story string) {
 		return Replaced, story + " Another model has replaced it in production."
 	case slices.Contains(s.Promotions, n):
 		return RolledBack, story + " A rollback has taken it out of production."
-	case n.State == api.NightWaiting && n != s.waiting:
+	}
+
+	if s.IsDiscarded(n) {
+		story += " Its night was run again, which has discarded the model."
+	}
+	if n.State == api.NightWaiting && n != s.waiting {
 		return PassedOver, story
 	}
 	return n.State, story
+}
+
+// DescribeDecision says what a night has decided, and why. It completes a sentence whose subject is the night's model.
+func (s *Standing) DescribeDecision(n *api.Night) string {
+	verbs := map[string]string{api.NightPromoted: "was promoted", api.NightRefused: "was refused", api.NightWaiting: "was left to a person"}
+	return fmt.Sprintf("%s, because %s.", verbs[n.State], s.reasonOf(n))
+}
+
+// reasonOf returns a night's reason. A hold is in the past tense once it no longer keeps the night's model waiting.
+func (s *Standing) reasonOf(n *api.Night) string {
+	if n == s.waiting && s.Hold != nil {
+		return n.Reason
+	}
+	return strings.Replace(n.Reason, isHeld, ", and production was held on its night", 1)
 }
 
 func describeTraining(n *api.Night) string {
@@ -177,16 +194,16 @@ func describeCost(n *api.Night) string {
 		return ""
 	}
 
-	money := ""
-	if n.Cost.Money != nil {
-		money = " for " + n.Cost.Text()
-	}
-	training := ""
+	text := fmt.Sprintf("The night of %s took %s", n.Day, humanize.Seconds(n.Seconds))
 	if n.Model != nil {
-		training = ", and a training of " + humanize.Seconds(n.TrainingSeconds)
+		text += ", with a training of " + humanize.Seconds(n.TrainingSeconds)
 	}
-	return fmt.Sprintf("The night of %s took %s: %s in %s%s%s.", n.Day, humanize.Seconds(n.Seconds),
-		humanize.Count(n.Generated, "sample"), humanize.Seconds(n.Cost.GPUSeconds), money, training)
+	text += fmt.Sprintf(". It generated %s in %s, summed over all generator slots",
+		humanize.Count(n.Generated, "sample"), humanize.Seconds(n.Cost.GPUSeconds))
+	if n.Cost.Money != nil {
+		text += ", for " + n.Cost.Text()
+	}
+	return text + "."
 }
 
 func (s *Standing) advice() []api.LoopStep {
@@ -205,14 +222,7 @@ func (s *Standing) advice() []api.LoopStep {
 		})
 	}
 	if s.Hold != nil && !s.IsOnProbation() { // the loop's own rollback has an alert
-		verb := "held"
-		if s.Hold.Action == api.LoopRollback {
-			verb = "rolled back"
-		}
-		steps = append(steps, api.LoopStep{
-			Summary: "Production was " + verb + describeAuthor(s.Hold) + ", so no model is promoted.",
-			Command: "hone model release",
-		})
+		steps = append(steps, api.LoopStep{Summary: s.describeHold() + ", so no model is promoted.", Command: "hone model release"})
 	}
 	if loss := s.lossDespiteGain(); loss != nil && len(s.Refused) < maxRefusals { // from then on, the alert says so
 		steps = append(steps, api.LoopStep{
@@ -226,6 +236,17 @@ func (s *Standing) advice() []api.LoopStep {
 		steps = append(steps, api.LoopStep{Summary: "To measure the models on today's photographs, add the key predict to hone.yaml."})
 	}
 	return steps
+}
+
+// describeHold says why production is held. A rollback's reason no longer applies once another model has been chosen.
+func (s *Standing) describeHold() string {
+	switch {
+	case s.Hold.Action != api.LoopRollback:
+		return "Production was held" + describeAuthor(s.Hold)
+	case s.Hold == s.promotion:
+		return "Production was rolled back" + describeAuthor(s.Hold)
+	}
+	return "Production is still held after a rollback" + humanize.Optional(" on %s", dayOf(s.Hold))
 }
 
 // challengerAdvice names a refused model that leads production, so that a person knows what the refusal may cost.

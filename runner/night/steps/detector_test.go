@@ -52,7 +52,7 @@ func TestPeopleCorrectTheConfidentBoxesOfTheModelInProduction(t *testing.T) {
 
 func TestTheFirstAnswersGiveADetectorAFigureWithItsIntervalAndItsDays(t *testing.T) {
 	days := steadyDays(2, 0.3)
-	requireText(t, playDetector(t, 1, days[:1]).summary().Quality, "on the 90 examples of the fixed set", "none has an answer yet")
+	requireText(t, playDetector(t, 1, days[:1]).summary().Quality, "on the 90 examples of the fixed set", "none had an answer")
 
 	summary := playDetector(t, 1, days).summary()
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hone/analytics/verdicts/promotion"
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
@@ -177,7 +178,8 @@ func (l *Loop) Audit(ctx context.Context, count int) (asked int, _ error) {
 		if len(own) == 0 {
 			continue
 		}
-		added, err := l.World.Labels.Ask(ctx, fmt.Sprintf("audit-%s-%.4x", night.Day, own[0].Digest[:]), own, model)
+		name := fmt.Sprintf("%s%s-%.4x", promotion.AuditPrefix, night.Day, own[0].Digest[:])
+		added, err := l.World.Labels.Ask(ctx, name, own, model)
 		asked += added
 		if err != nil {
 			return asked, err

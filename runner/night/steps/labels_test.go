@@ -116,10 +116,10 @@ func TestTooFewOrOldAnswersGiveNoFigure(t *testing.T) {
 		days[4+i].isUnanswered = true
 	}
 	want := map[int]string{
-		1:  "none has an answer yet",
-		2:  "they have 12 of the 20 answers",
-		17: "the photographs of 2026-01-01 to 2026-01-03, from 21 random answers",
-		18: "the newest answer is for a photograph of 2026-01-03",
+		1:  "none had an answer",
+		2:  "on the night of 2026-01-02 they had 12 of the 20 answers",
+		17: "the photographs of 2026-01-01 to 2026-01-03, from 21 weighted answers",
+		18: "the newest answer was for a photograph of 2026-01-03",
 	}
 	days[1].ask = 8
 	days[2].ask = 8
@@ -156,6 +156,9 @@ func TestAFallOfTheAccuracyRaisesAnAlertAndHasItsOwnFigure(t *testing.T) {
 	w := playDays(t, 1, days)
 
 	requireText(t, w.summary().Quality, "Since the photographs changed", "2026-01-11 to 2026-01-13")
+	if f := w.summary().Figure; f.FirstDay != "2026-01-11" {
+		t.Errorf("production's figure is %+v, want that since the change", f)
+	}
 	if !slices.Contains(w.problems(), "accuracy") {
 		t.Errorf("the problems are %v", w.problems())
 	}
@@ -200,7 +203,7 @@ func TestAWholeAuditDoesNotNarrowTheIntervalOfLaterDays(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.playDay(days[4])
-	requireText(t, w.summary().Quality, "% accuracy on the photographs", "from 209 random answers")
+	requireText(t, w.summary().Quality, "% accuracy on the photographs", "from 209 weighted answers")
 
 	// One answer stands for 50 of the 262 photographs, so chance alone moves the figure by about 10 points either way.
 	w.playDay(days[5])

@@ -62,6 +62,7 @@ type dataset struct {
 	versions []version
 	// followers are the running campaigns whose tilt follows the dataset.
 	followers []string
+	isOfLoop  bool
 }
 
 func (w *watcher) subjects(s *state.State, now time.Time) (subjects []alerts.Subject) {
@@ -81,11 +82,13 @@ func (w *watcher) subjects(s *state.State, now time.Time) (subjects []alerts.Sub
 		if followers == nil {
 			followers = followersByDataset(s)
 		}
+		_, isOfLoop := s.Loop(space.Space.Name)
 		d := &dataset{
 			name:      name,
 			space:     space.Space,
 			versions:  recentVersions(s, &latest),
 			followers: followers[[2]string{space.Space.Name, name}],
+			isOfLoop:  isOfLoop,
 		}
 
 		watched[name] = true
@@ -175,6 +178,7 @@ func (w *watcher) find(ctx context.Context, d *dataset) ([]state.Alert, error) {
 		Dataset:      d.name,
 		Versions:     versions,
 		Followers:    d.followers,
+		IsOfLoop:     d.isOfLoop,
 		MeasureWords: neighbours.MeasureWords[:],
 		SideEffects:  neighbours.SideEffects,
 	})

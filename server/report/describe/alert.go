@@ -28,7 +28,11 @@ func AlertChange(a *api.Alert) string {
 	if a.Until == "" {
 		return change
 	}
-	return "Ended at " + humanize.UTC(a.Until) + "." + humanize.Optional(" %s", change)
+	ended := "at " + humanize.UTC(a.Until)
+	if day, isDate := strings.CutSuffix(a.Until, "T00:00:00Z"); isDate { // only the day is known
+		ended = "on " + day
+	}
+	return "Ended " + ended + "." + humanize.Optional(" %s", change)
 }
 
 func userChange(a *api.Alert) string {

@@ -56,7 +56,7 @@ describe("nights", () => {
 
     await page.setViewportSize({ width: 390, height: 800 });
     const refused = await page.locator("table.nights tbody tr").nth(1).innerText();
-    assert.match(refused, /74\.0%.*Of its results/s, "a phone shows every column");
+    assert.match(refused, /74\.0%.*because of its results/s, "a phone shows every column");
   });
 
   test("a tuner rolls back with a reason, and is told that the project has yet to deploy the model", async (t) => {
