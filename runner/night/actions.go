@@ -5,8 +5,10 @@ import (
 	"errors"
 
 	"hone/api"
+	"hone/loop"
 	"hone/runner/generation/embedded"
 	"hone/runner/night/steps"
+	"hone/runner/project"
 	"hone/runner/workspace"
 )
 
@@ -20,6 +22,12 @@ func openByDay(
 	opening, err := readProject(ctx, options)
 	if err != nil {
 		return err
+	}
+	if err := checkNewServer(&opening); err != nil {
+		return err
+	}
+	if opening.Connection.IsEmbedded() && !project.Exists(embedded.ServerDir) {
+		return loop.NotFound("", "this project has had no night on a server of its own: pass its loop's server as --server, or run hone night")
 	}
 	opening.Purpose = purpose
 	return open(ctx, opening, "" /* day */, use)

@@ -55,6 +55,11 @@ func Play(ctx context.Context, options Options, show func(*Result) error) error 
 	if err != nil {
 		return err
 	}
+	if !options.Check && !options.TakeOver {
+		if err := checkNewServer(&opening); err != nil {
+			return err
+		}
+	}
 	if options.Check {
 		opening.Purpose = workspace.ForCheck
 	} else {
@@ -103,7 +108,7 @@ func openLog(opening *workspace.Request, day string) (*os.File, error) {
 	}
 	log, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err == nil {
-		fmt.Fprintf(opening.Options.Stderr, "Playing the night of %s; its log is %s\n", day, opening.Project.Path(path))
+		fmt.Fprintf(opening.Options.Stderr, "Running the night of %s; its log is %s\n", day, opening.Project.Path(path))
 	}
 	return log, err
 }

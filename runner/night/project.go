@@ -9,9 +9,13 @@ import (
 	"slices"
 
 	"hone/internal/filetree"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/runner/generation/embedded"
 	"hone/runner/night/plan"
 	"hone/runner/project"
 	"hone/runner/project/history"
+	"hone/runner/workspace"
 )
 
 // projectCopy implements [steps.Project].
@@ -24,13 +28,36 @@ type projectCopy struct {
 // localState is what only this copy of the project knows of its loop.
 type localState struct {
 	Runner string
+	// Server is the URL of the last night's shared server, without a password. It is "" for the project's own server.
+	Server string
 	// Files has the digests of the project's sources on the last night.
 	Files map[string]string
 	// Classes are those of the last training under 0.7, whose models have no file of classes. No night changes them.
 	Classes map[int]string
 }
 
-func (p *projectCopy) stateFile() string { return filepath.Join(p.stateDir, "state.json") }
+const (
+	// stateDir has the loop's files within .hone, except during a check.
+	stateDir  = project.StateDir + "/night"
+	stateName = "state.json"
+)
+
+func (p *projectCopy) stateFile() string { return filepath.Join(p.stateDir, stateName) }
+
+// checkNewServer returns an error if a command would create a project's own server, although the nights have run on a shared
+// one. Later commands would read that empty server.
+func checkNewServer(opening *workspace.Request) error {
+	if !opening.Connection.IsEmbedded() || project.Exists(embedded.ServerDir) {
+		return nil
+	}
+	var state localState
+	if err := opening.Project.ReadState(filepath.Join(stateDir, stateName), &state); err != nil || state.Server == "" {
+		return err
+	}
+	server := humanize.Printable(state.Server)
+	return loop.Conflict("", "the nights of this project have run on the server %s: pass --server %s, or set HONE_SERVER. "+
+		"To go on without that server: hone night --take-over", server, humanize.ShellQuote(server))
+}
 
 func (p *projectCopy) Identify() (runner, edit string, _ error) {
 	if err := os.MkdirAll(p.stateDir, 0o755); err != nil {
@@ -48,7 +75,7 @@ func (p *projectCopy) Identify() (runner, edit string, _ error) {
 }
 
 func (p *projectCopy) Forget() error {
-	return filetree.Prune(p.stateDir, func(name string) bool { return name == filepath.Base(p.stateFile()) })
+	return filetree.Prune(p.stateDir, func(name string) bool { return name == stateName })
 }
 
 func (p *projectCopy) SetUp(ctx context.Context) error {
@@ -62,6 +89,7 @@ func (p *projectCopy) SetUp(ctx context.Context) error {
 		}
 	}
 	p.state.Files = p.ws.Sources.Digests()
+	p.state.Server = p.ws.SharedURL
 	return project.WriteState(p.stateFile(), p.state)
 }
 

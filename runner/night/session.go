@@ -92,7 +92,7 @@ func open(
 	return workspace.Open(ctx, opening, func(ctx context.Context, ws *workspace.Workspace) error {
 		s := &session{ws: ws, data: userdata.New(ws), name: ws.LoopName(), day: day, isCheck: isCheck}
 		s.task = taskOf(ws.Project)
-		s.stateDir = project.StateDir + "/night"
+		s.stateDir = stateDir
 		s.results.Dir = project.ResultsDir(s.name)
 		if isCheck {
 			s.stateDir = workspace.CheckDir + "/night"

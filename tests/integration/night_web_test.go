@@ -48,6 +48,15 @@ func TestARollbackOnASharedServersPageWaitsForACommandInTheProjectC51(t *testing
 	before, _ := p.hone(cmdutil.ExitOK, "status")
 	requireOutput(t, before, dayOfNight(2)+" stays in production", "was restored by web", "awaits its deployment", "hone model deploy")
 
+	withoutServer := &nightProject{t: t, dir: p.dir}
+	for _, command := range [][]string{{"model", "deploy"}, {"night"}} {
+		_, refusal := withoutServer.hone(cmdutil.ExitConflict, command...)
+		requireOutput(t, refusal, "pass --server", p.server)
+	}
+	if _, err := os.Stat(filepath.Join(p.dir, ".hone/server")); err == nil {
+		t.Error("a command without --server has created an empty server")
+	}
+
 	after, _ := p.hone(cmdutil.ExitOK, "model", "deploy")
 	p.requireFile("hone-results/production/model", "first")
 	p.requireFile("uploaded", "first")

@@ -31,7 +31,7 @@ func Command() *cli.Command {
 failures; the other's samples uniformly, with the same budget. During the third round, the demo kills
 the leader. It ends with the counts of the samples, and with a query and a change of the policy to try.
 
-With --nightly, it plays a project through three weeks of hone night instead. The simulated photographs
+With --nightly, it runs a project through three weeks of hone night instead. The simulated photographs
 change twice, and one training is faulty. The demo prints the alerts, and compares the model in
 production with that of the launch.
 
@@ -43,7 +43,7 @@ Examples:
    hone demo --quick --output json
    hone demo --keep=false --data ./my-demo`,
 		Flags: []cli.Flag{
-			flags.Bool("nightly", "play three weeks of a nightly loop in a simulated deployment that changes"),
+			flags.Bool("nightly", "run three weeks of a nightly loop in a simulated deployment that changes"),
 			flags.Bool("quick", "run fewer rounds with less training"),
 			&cli.Uint64Flag{Name: "seed", Value: 10, Usage: "use `N` as the random seed"},
 			flags.StringWithDefault("world", "planted",

@@ -12,6 +12,7 @@ import (
 
 	"hone/examples/shapes"
 	"hone/gpuworker/program/child"
+	"hone/internal/humanize"
 	"hone/runner/night"
 )
 
@@ -32,7 +33,7 @@ const (
 	auditLabels      = 40
 )
 
-// nightlyDemo plays a project through the commands hone run and hone night, on the demo's server and workers.
+// nightlyDemo runs a project through the commands hone run and hone night, on the demo's server and workers.
 type nightlyDemo struct {
 	*demo
 
@@ -55,7 +56,7 @@ func (d *demo) playNights(ctx context.Context) (err error) {
 		return err
 	}
 	for night := 1; night <= d.calendar.Nights; night++ {
-		if err := n.playNight(ctx, night); err != nil {
+		if err := n.runNight(ctx, night); err != nil {
 			return fmt.Errorf("night %d: %w", night, err)
 		}
 	}
@@ -63,6 +64,10 @@ func (d *demo) playNights(ctx context.Context) (err error) {
 	n.story.result.Elapsed = secondsSince(d.started)
 	fmt.Fprintf(n.story.out, "\nThe %d nights have asked for %d labels, besides the audit.\n", d.calendar.Nights, n.story.result.Labels)
 	fmt.Fprintf(n.story.out, "The model in production, and every night: %s\n", n.story.result.URL)
+	if d.keep {
+		fmt.Fprintf(n.story.out, "To run the commands of that page, first enter in another terminal:\n\n   cd %s\n   export HONE_SERVER=%s\n",
+			humanize.ShellQuote(n.project), n.url)
+	}
 	return d.printResult(n.story.result)
 }
 
@@ -101,8 +106,8 @@ func (n *nightlyDemo) hone(ctx context.Context, arguments ...string) ([]byte, er
 	return output, nil
 }
 
-// playNight takes a day's photographs, plays its night, and answers the request for labels. The last night is yesterday's.
-func (n *nightlyDemo) playNight(ctx context.Context, number int) error {
+// runNight takes a day's photographs, runs its night, and answers the request for labels. The last night is yesterday's.
+func (n *nightlyDemo) runNight(ctx context.Context, number int) error {
 	n.story.beforeNight(number)
 	day := n.started.AddDate(0, 0, number-n.calendar.Nights-1).Format(time.DateOnly)
 	if err := n.world.photograph(filepath.Join(n.project, "camera", day), number, dailyPhotographs, false); err != nil {

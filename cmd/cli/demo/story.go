@@ -46,7 +46,7 @@ type story struct {
 func (s *story) intro(n *nightlyDemo) {
 	fmt.Fprintf(s.out, "Hone runs on %s with %d workers; the project is in %s.\n\n", n.url, n.workers, n.project)
 	cmdutil.Paragraphf(s.out, "", "All data are simulated, including the photographs and their labels. After hone run, "+
-		"the demo plays %d nights. Each day brings %d photographs. Each night, hone night generates samples like them, "+
+		"the demo runs %d nights. Each day brings %d photographs. Each night, hone night generates samples like them, "+
 		"trains a model, and promotes it unless it is worse. The model of the launch is that of the first night.",
 		s.calendar.Nights, dailyPhotographs)
 	fmt.Fprintf(s.out, "\nWatch in a browser, from the first night on: %s\n\n", s.result.URL)

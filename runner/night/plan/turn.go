@@ -67,7 +67,7 @@ func (h *History) CheckTurn(turn Turn, runner string, now time.Time) error {
 	later := lists.Filter(h.Standing.Nights, func(n *api.Night) bool { return n.Day > turn.Day })
 	for _, night := range slices.Backward(later) {
 		if night.Day <= today {
-			return loop.Conflict("--date", "the loop %s has reached the night of %s, and plays its nights in order", h.Name, night.Day)
+			return loop.Conflict("--date", "the loop %s has reached the night of %s, and runs its nights in order", h.Name, night.Day)
 		}
 	}
 	if turn.TakeOver {
@@ -81,7 +81,7 @@ func (h *History) CheckTurn(turn Turn, runner string, now time.Time) error {
 	entry, _ := lists.First(h.Entries, func(e api.LoopEntry) bool { return e.Night == last })
 	since, _ := time.Parse(time.RFC3339, entry.At) // the server has written it
 	if last.State == api.NightRunning && h.Terms.Runner != runner && now.Sub(since) < abandonedAfter {
-		return loop.Conflict("", "another copy of the project is playing the night of %s. If it was killed, repeat the "+
+		return loop.Conflict("", "another copy of the project is running the night of %s. If it was killed, repeat the "+
 			"command there, or here with --take-over", last.Day)
 	}
 	return nil

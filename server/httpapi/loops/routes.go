@@ -176,7 +176,7 @@ func check(e *api.LoopEntry, s *promotion.Standing) error {
 		return loop.Conflict("night", "no model can be refused while none is in production")
 	case e.Night != nil && e.Night.Day > time.Now().UTC().Add(24*time.Hour).Format(time.DateOnly): // any time zone is within a day
 		return invalid.Errorf("night", "the day %s is in the future by the server's clock", e.Night.Day).
-			WithRemedy("correct the clock of the machine that plays the night")
+			WithRemedy("correct the clock of the machine that runs the night")
 	case (isChoice || e.Action == api.LoopHold) && strings.TrimSpace(e.Reason) == "":
 		return invalid.Errorf("reason", "the action %s needs a reason", e.Action)
 	case isChoice && s.NightOf(e.Model) == nil:
