@@ -215,7 +215,7 @@ func (m *Manifest) CheckSize() error {
 	return invalid.Errorf("", "the generator has %s with %s, but at most %s files and %s can be sent. The largest are %s%s",
 		humanize.Count(len(m.Files), "file"), humanize.Size(SizeOf(sent)), humanize.Thousands(MaxFiles),
 		humanize.Size(MaxBytes), humanize.List(largest), fullest).
-		WithRemedy("list what it does not read under ignore in hone.yaml; for large inputs, see docs/team.md#what-is-sent")
+		WithRemedy("list what it does not read under ignore in hone.yaml; for large inputs, see docs/reference/sent-code.md#what-is-sent")
 }
 
 // Validate checks that writing the files that are sent stays within one folder.

@@ -1,4 +1,4 @@
-"""The Python blocks of docs/analysts.md. TestPages, in tests/integration, runs its commands and queries."""
+"""The Python blocks of docs/analysts.md. test_get_started.py runs its commands and queries."""
 
 import re
 import time
@@ -15,7 +15,7 @@ SAMPLES = 50
 def counts_by_light(block: str) -> dict[str, int]:
     """Runs a block on the test server's space, which also has the factor light."""
     scope: dict[str, Any] = {}
-    exec(block.replace("parts.", "shapes."), scope)
+    exec(block.replace("signs.", "shapes."), scope)
     return dict(zip(scope["frame"]["light"], scope["frame"]["samples"]))
 
 

@@ -1,4 +1,4 @@
-"""The code of docs/gpu-generators.md."""
+"""The generators of docs/reference/recipes.md."""
 
 import asyncio
 import re
@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-GUIDE = Path(__file__).parents[2] / "docs/gpu-generators.md"
+GUIDE = Path(__file__).parents[2] / "docs/reference/recipes.md"
 
 MODEL = """
 import torch

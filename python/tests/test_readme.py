@@ -12,7 +12,7 @@ BLOCKS = re.findall(r"```python\n(.*?)```", (ROOT / "python" / "README.md").read
 
 
 def test_there_are_snippets() -> None:
-    assert len(BLOCKS) == 5
+    assert len(BLOCKS) == 2
 
 
 @pytest.mark.parametrize("block", BLOCKS)
@@ -22,13 +22,3 @@ def test_a_snippet_uses_what_there_is(block: str) -> None:
     assert names
     for name in names:
         assert name in hone.__all__
-
-
-def test_the_gate_of_the_readme_judges() -> None:
-    scope = {"__name__": "snippet", "sharpness": lambda image: len(image) / 10}
-    exec(BLOCKS[3], scope)
-    gate = scope["sharp"]
-    assert isinstance(gate, hone.Gate)
-    verdict = gate(hone.Candidate(index=0, members={"image.png": b""}))
-    assert isinstance(verdict, hone.Verdict)
-    assert verdict.reason == "blurred: sharpness 0.00, at least 0.1 is needed"

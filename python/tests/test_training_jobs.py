@@ -1,4 +1,4 @@
-"""docs/training-jobs.md: a sweep in two ranks, of which one trial is preempted."""
+"""docs/reference/recipes.md: a sweep in two ranks, of which one trial is preempted."""
 
 import itertools
 import os
@@ -20,7 +20,7 @@ from ranks import launcher
 
 torch = pytest.importorskip("torch")
 
-GUIDE = (Path(__file__).parents[2] / "docs/training-jobs.md").read_text()
+GUIDE = (Path(__file__).parents[2] / "docs/reference/recipes.md").read_text()
 STALLED, GOOD, DIVERGED = "1e-06", "0.003", "10.0"  # the guide's learning rates
 STEPS_PER_EPOCH = 10
 

@@ -1,4 +1,4 @@
-"""The lines for TRL in docs/curricula.md train a tiny model. .ci/clients installs the libraries."""
+"""The lines for TRL in docs/reference/recipes.md train a tiny model. .ci/clients installs the libraries."""
 
 import runpy
 import statistics
@@ -60,7 +60,7 @@ def test_grpo_steers_a_campaign_and_resumes(
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "python" / "src"))
     monkeypatch.setenv("HF_HOME", str(tmp_path / "cache"))
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
-    section = (ROOT / "docs" / "curricula.md").read_text().partition("### TRL")[2]
+    section = (ROOT / "docs" / "reference" / "recipes.md").read_text().partition("## TRL")[2]
     lines = section.partition("```python")[2].partition("```")[0]
     (tmp_path / "job.py").write_text(PREAMBLE + lines + RESUME + lines)
     (tmp_path / "make.py").write_text(GENERATOR)

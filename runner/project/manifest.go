@@ -43,7 +43,7 @@ type selector struct {
 	isToolState, isOfCalls             func(name string) bool
 }
 
-// Select decides which files workers get. The manifest has no digests yet. docs/team.md has the rules.
+// Select decides which files workers get. The manifest has no digests yet. docs/reference/sent-code.md has the rules.
 func (in *GeneratorInputs) Select(ctx context.Context) (*Selection, error) {
 	defer activity.Begin("Choosing the generator's files")()
 

@@ -75,7 +75,7 @@ func (p *Project) CheckNightly() error {
 			p.Path(p.SettingsFile.Name), p.NightlyExample())
 	case !p.IsScript:
 		return p.KeyErrorf("train: hone night needs a command with {data} and {results}; " +
-			"for a job that follows the rounds itself, see docs/nightly-python.md")
+			"for a job that follows the rounds itself, see docs/campaigns.md#every-night")
 	case k.Model == "" || !filepath.IsLocal(k.Model) || filepath.Clean(k.Model) == ".":
 		return p.KeyErrorf("nightly: model: name the file or folder within {results} that production needs, such as best.pt")
 	case k.Samples < 2:

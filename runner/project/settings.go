@@ -18,7 +18,7 @@ import (
 // Settings is the content of hone.yaml. Package keytag describes the tags.
 type Settings struct {
 	Setup     string `json:"setup" example:"python3 prepare.py" doc:"A shell command that runs before the first run and after each edit. To import data, it must first submit the space. See docs/projects.md#with-the-python-package."`
-	Install   string `json:"install" example:"uv sync --frozen" doc:"The shell command with which a fleet's workers install the generator's packages. See docs/team.md#installation."`
+	Install   string `json:"install" example:"uv sync --frozen" doc:"The shell command with which a fleet's workers install the generator's packages. See docs/reference/sent-code.md#installation."`
 	Generator string `json:"generator" example:"python3 render.py {dir}" doc:"The generator's shell command. Default: python3 generator.py, if that file exists."`
 	Train     string `json:"train" example:"python3 train.py {data} {results}" doc:"The trainer's shell command. Default: python3 train.py, if that file exists."`
 	Before    string `json:"before" example:"python3 render.py {dir} {count}" doc:"What Hone is compared with: your own command, with {dir}, {count} and perhaps {seed}, or the folder or table of your present dataset. See docs/before.md."`
@@ -43,7 +43,7 @@ type Settings struct {
 
 	// Slots, GPUs and the timeouts are 0 for their defaults.
 	Slots        int           `json:"slots" schema:"default: 1" example:"2" doc:"The number of generator processes, up to 1024."`
-	GPUs         int           `json:"gpus" example:"4" doc:"The GPUs of each generator process, which no other process gets. Without it, every process sees all GPUs. See docs/gpu-generators.md."`
+	GPUs         int           `json:"gpus" example:"4" doc:"The GPUs of each generator process, which no other process gets. Without it, every process sees all GPUs. See docs/generators.md#gpus."`
 	UnitTimeout  time.Duration `json:"unit_timeout" schema:"default: 30m" example:"2h" doc:"The time limit for the generator's next sample, at least 1s."`
 	StartTimeout time.Duration `json:"start_timeout" schema:"default: 5m" example:"15m" doc:"The time limit for the generator to start, at least 1s."`
 

@@ -9,11 +9,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/tests/await"
 )
-
-// analystsPage is the page whose queries must also run in plain DuckDB.
-const analystsPage = "docs/analysts.md"
 
 // lakeAgrees fails unless queries give the same rows on a server and, once that has stopped, on its lake.
 func lakeAgrees(t *testing.T, client *api.Client, stop func(), lake string, queries []string) {
@@ -61,28 +57,6 @@ func lakeAgrees(t *testing.T, client *api.Client, stop func(), lake string, quer
 			t.Errorf("in plain DuckDB: %v %q\n%s", err, different, query)
 		}
 	}
-}
-
-// repeatsOnTheLake runs the queries of a page that has been read, on the server and in plain DuckDB.
-func (r *reader) repeatsOnTheLake(p page) {
-	r.t.Helper()
-	var queries []string
-	for _, b := range p.blocks {
-		if b.language == "sql" {
-			queries = append(queries, strings.Join(b.lines, "\n"))
-		}
-	}
-	if len(queries) < 10 {
-		r.t.Fatalf("%s has %d queries", p.path, len(queries))
-	}
-
-	stop := func() {
-		if err := r.servers["n1"].cmd.Process.Signal(os.Interrupt); err != nil {
-			r.t.Fatal(err)
-		}
-		await.Receive(r.t, r.servers["n1"].done)
-	}
-	lakeAgrees(r.t, api.New(r.url), stop, filepath.Join(r.dir, "data", "lake"), queries)
 }
 
 // stopsWithItsTablesInTheLake stops the server, and checks that plain DuckDB then finds the rows of all spaces.

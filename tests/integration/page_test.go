@@ -13,7 +13,9 @@ type page struct {
 	// needsSetup is whether the page has the line setupNotice. Its commands then run in the
 	// folder of setupPage, with its server.
 	needsSetup bool
-	blocks     []block
+	// needsPyTorch is whether the page has the line pyTorchNotice, which names the test that runs it.
+	needsPyTorch bool
+	blocks       []block
 }
 
 // block is one fenced block.
@@ -29,8 +31,9 @@ type block struct {
 }
 
 const (
-	setupPage   = "docs/setup.md"
-	setupNotice = "To follow the commands, run the [setup](setup.md) first."
+	setupPage     = "docs/setup.md"
+	setupNotice   = "To follow the commands, run the [setup](setup.md) first."
+	pyTorchNotice = "<!-- python/tests/test_get_started.py runs this page. -->"
 )
 
 var (
@@ -67,6 +70,8 @@ func readPage(t *testing.T, path string) page {
 			unchecked = uncheckedComment.FindStringSubmatch(line)[1]
 		case strings.Replace(line, "../", "", 1) == setupNotice: // a page of the reference is one folder down
 			p.needsSetup, answers = true, false
+		case line == pyTorchNotice:
+			p.needsPyTorch = true
 		case strings.HasPrefix(line, "    ") && typed.MatchString(line[4:]):
 			t.Errorf("%s:%d: an indented command, which nobody would type here: fence it as sh", path, i+1)
 		case line != "" && unchecked != "":

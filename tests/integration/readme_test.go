@@ -256,7 +256,7 @@ func TestPages(t *testing.T) {
 	t.Parallel()
 	pages := documentation(t)
 	for _, first := range pages {
-		if first.needsSetup || first.path == clusterPage || len(first.commands()) == 0 {
+		if first.needsSetup || first.needsPyTorch || first.path == clusterPage || len(first.commands()) == 0 {
 			continue
 		}
 
@@ -264,9 +264,6 @@ func TestPages(t *testing.T) {
 			t.Parallel()
 			r := newReader(t)
 			r.reads(first)
-			if first.path == analystsPage {
-				r.repeatsOnTheLake(first)
-			}
 			if first.path != setupPage {
 				return
 			}

@@ -23,7 +23,7 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name:  "asset",
 		Usage: "manage the models, images and documents that generators use",
-		Description: `A factor of a space draws assets by a query, and the generator gets their local paths; see docs/assets.md.
+		Description: `A factor of a space draws assets by a query, and the generator gets their local paths; see docs/spaces.md#assets.
 
 Example:
    hone asset import ./models --license CC0-1.0`,

@@ -16,8 +16,9 @@ import (
 	"hone/tests/long"
 )
 
-// With HONE_LONG=all, the dataset has the guide's full size.
-func TestTeamGuide(t *testing.T) {
+// Empty workers fetch a project's code and its edit, the leader dies, and the winning arm yields a large dataset. With
+// HONE_LONG=all, the dataset has its full size.
+func TestAProjectOnASecureFleet(t *testing.T) {
 	long.Large(t)
 	laketest.Bucket(t)
 	samples := 2400
@@ -25,22 +26,19 @@ func TestTeamGuide(t *testing.T) {
 		samples = 24000
 	}
 
-	lines := []string{"exec > output.log 2>&1"} // a pipe would stay open in the background processes
-	for _, b := range readPage(t, "docs/team.md").blocks {
-		if b.language == "sh" {
-			lines = append(lines, b.lines...)
-		}
-	}
+	commands, err := os.ReadFile("testdata/project_on_fleet.sh")
+	foldertest.Must(t, err)
 	script := strings.NewReplacer("127.0.0.1:7070", ports.ReserveRange(t, 2), "127.0.0.1:7080", ports.ReserveRange(t, 2),
-		"127.0.0.1:7090", ports.ReserveRange(t, 2), "24000", fmt.Sprint(samples)).Replace(strings.Join(lines, "\n"))
+		"127.0.0.1:7090", ports.ReserveRange(t, 2), "24000", fmt.Sprint(samples)).Replace(string(commands))
 
-	shell := exec.CommandContext(patient(t), "bash", "-ec", script+"\nkill $(jobs -pr); wait")
+	// The output goes to a file, because a pipe would stay open in the background processes.
+	shell := exec.CommandContext(patient(t), "bash", "-ec", "exec > output.log 2>&1\n"+script+"kill $(jobs -pr); wait")
 	shell.Dir = t.TempDir()
 	shell.Env = append(os.Environ(), "PATH="+filepath.Dir(honeBinary(t))+":"+os.Getenv("PATH"))
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	foldertest.Must(t, shell.Start())
 	defer func() { _ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }()
-	err := shell.Wait()
+	err = shell.Wait()
 
 	output, _ := os.ReadFile(filepath.Join(shell.Dir, "output.log"))
 	t.Logf("%s", output)
