@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
 )
 
 // minFolded is the fewest uneventful nights in a row that share a row of the table.
@@ -87,6 +89,10 @@ func (r *request) loopTable(l *nightlyLoop) (loopTable, error) {
 // auditedLabels counts the labels that audits have asked for, by the dataset version of their photographs.
 func (r *request) auditedLabels(l *nightlyLoop) (map[string]int, error) {
 	requests, err := r.API.LabelRequests(r.Context(), l.Name, false /* open */)
+	if errors.Is(err, loop.ErrNotFound) { // the first night has yet to store the space
+		return nil, nil
+	}
+
 	audited := map[string]int{}
 	for _, request := range requests {
 		if strings.HasPrefix(request.Name, promotion.AuditPrefix) {

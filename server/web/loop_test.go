@@ -306,6 +306,12 @@ func TestALoopsTableCountsTheLabelsOfAudits(t *testing.T) {
 		`5<span class="note">+ 40 in an audit`)
 }
 
+func TestALoopHasAPageBeforeItHasASpace(t *testing.T) {
+	noSpace := map[string]any{"GET /v1/label-requests": api.NewProblem(http.StatusNotFound, "there is no space")}
+
+	expect(t, visit(loopHistory{}.nights(api.NightFailed, 0).ui(noSpace), "/loops/lab", nil), http.StatusOK, "has failed")
+}
+
 func TestTheLoopItsHistoryAndAnAlertGiveAChangeOneDate(t *testing.T) {
 	h := loopHistory{}.promoted(.9, .9).changed().promoted(.9)
 	for i := range h {
