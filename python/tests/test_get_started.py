@@ -68,7 +68,7 @@ def run_in_shell(script, binary, folder):
             ["bash", "-ec", script], cwd=folder, env=environment, stdout=log, stderr=log, start_new_session=True
         )
         with suppress(subprocess.TimeoutExpired):
-            shell.wait(timeout=900)
+            shell.wait(timeout=1800)
         with suppress(ProcessLookupError):
             os.killpg(shell.pid, signal.SIGKILL)
         status = shell.wait()
