@@ -10,6 +10,7 @@ import (
 	"hone/analytics/verdicts"
 	"hone/api"
 	"hone/internal/lists"
+	"hone/loop"
 )
 
 // Basis is the evaluation set on which accuracy is shown, and the comparison with the control on that set.
@@ -132,7 +133,7 @@ func compareArms(
 	for ; len(models) > 0; models = models[:len(models)-1] {
 		// With side 1 empty, Choose compares nothing, and returns the best set that these models share.
 		request.Sides[0] = models
-		set, err := request.Choose(ctx)
+		set, err := chooseForCurves(ctx, request, campaign)
 		if _, fatal := verdicts.Obstacle(err); fatal != nil {
 			return b, fatal
 		}
@@ -195,6 +196,24 @@ func (b *Basis) describeComparison(campaign string) {
 		figures := strings.TrimPrefix(verdict.Sentence, verdicts.ArmTitle(verdict.Arm))
 		b.Verdict = campaign + strings.Replace(figures, verdicts.ControlArm(verdict), b.Run.ControlCampaign, 1)
 	}
+}
+
+// chooseForCurves returns the best set of a request's models. It prefers the campaign's fixed set to the sets of its
+// rounds, because only the same examples show a trend.
+func chooseForCurves(ctx context.Context, request verdicts.Request, campaign *arm) (verdicts.Set, error) {
+	best, err := request.Choose(ctx)
+	isOfRounds := best.Own || best.Name == loop.EvaluationSet(campaign.Name)
+	if err != nil || request.EvalSet != "" || !isOfRounds || campaign.config.FixedEvaluation == 0 {
+		return best, err
+	}
+
+	request.EvalSet = loop.EvaluationSet(loop.FixedCampaign(campaign.Name))
+	fixed, err := request.Choose(ctx)
+	if err != nil { // the job may not evaluate on it
+		_, fatal := verdicts.Obstacle(err)
+		return best, fatal
+	}
+	return fixed, nil
 }
 
 // addCurves adds the arms' curves of accuracy by model version to the wanted slices, of which the first is the whole

@@ -51,6 +51,8 @@ type modelView struct {
 	// shownSet is one of allSets, the model's evaluation sets.
 	shownSet verdicts.Set
 	allSets  []string
+	// controls are the versions that the model can be compared with.
+	controls []string
 	// gate is the result of "hone model compare", if the page shows that.
 	gate *verdicts.Gate
 }
@@ -81,6 +83,24 @@ type modelSlice struct {
 // openModels finds a model version, its control unless that is empty, and the evaluation set to show, which is chosen
 // if set is empty.
 func (r *request) openModels(ctx context.Context, name, control, set string) (*modelView, error) {
+	view, err := r.findModels(ctx, name, control, set)
+	if err != nil || view.selection.Space == nil {
+		return view, err
+	}
+	if view.Obstacle == "" {
+		if err := view.compareVersions(ctx); err != nil {
+			return nil, err
+		}
+		if err := view.chooseSet(ctx); err != nil {
+			return nil, err
+		}
+	}
+	view.addChoices(control)
+	return view, nil
+}
+
+// findModels is the first step of [request.openModels]. It neither compares the models nor chooses a set.
+func (r *request) findModels(ctx context.Context, name, control, set string) (*modelView, error) {
 	all, err := r.models(ctx)
 	if err != nil {
 		return nil, err
@@ -139,13 +159,13 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		view.selection.Task = &task
 	}
 
-	others := modelNames(lists.Head(lists.Filter(modelsOfRounds(all, view.ModelLine), func(m modelRow) bool {
+	view.controls = modelNames(lists.Head(lists.Filter(modelsOfRounds(all, view.ModelLine), func(m modelRow) bool {
 		return m.Name != name
 	}), recentModels))
 	view.selection.Sides[1] = []verdicts.Model{model.Model}
 	for _, e := range evaluated {
 		if e.Space == model.Space && e.String() != name {
-			others = lists.AppendUnique(others, e.String())
+			view.controls = lists.AppendUnique(view.controls, e.String())
 			if e.String() == control {
 				view.selection.Sides[0] = []verdicts.Model{e.Model}
 			}
@@ -160,20 +180,12 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	if control != "" && view.selection.Sides[0] == nil {
 		view.Obstacle = "No comparison: " + control +
 			" is not another model version with outcomes in the space " + model.Space + "."
-	} else if err := view.chooseSet(ctx); err != nil {
-		return nil, err
 	}
-
-	view.addChoices(control, others)
 	return view, nil
 }
 
 // chooseSet chooses the evaluation set to show. If there is none, it sets the obstacle, which replaces the examples.
 func (v *modelView) chooseSet(ctx context.Context) (err error) {
-	if err := v.compareVersions(ctx); err != nil {
-		return err
-	}
-
 	key := []any{v.selection.EvalSet, v.r.query("task"), len(v.selection.Sides[0])}
 	v.shownSet, err = cachedForModels(ctx, v.r, v.compared, key, v.inspect)
 	if err != nil {
@@ -230,7 +242,7 @@ func (v *modelView) inspect(ctx context.Context) (verdicts.Set, error) {
 }
 
 // addChoices adds the choices of the set, the task and the control.
-func (v *modelView) addChoices(control string, others []string) {
+func (v *modelView) addChoices(control string) {
 	set := v.selection.EvalSet
 
 	// If the set has only one version, select it by its full name.
@@ -245,7 +257,7 @@ func (v *modelView) addChoices(control string, others []string) {
 		lists.Find(sets.Options, func(o *option) bool { return o.Selected }).Value = ""
 	}
 
-	choices := []choice{sets, newChoice("vs", "Compare with", control, others, option{Text: "no other model"})}
+	choices := []choice{sets, newChoice("vs", "Compare with", control, v.controls, option{Text: "no other model"})}
 	tasks := lists.Map(v.selection.Space.Tasks, func(task space.Task) string { return task.Name })
 	if len(tasks) > 1 {
 		choices = append(choices,

@@ -165,7 +165,7 @@ func (f *campaignFrame) effect(ctx context.Context, round int) (e sliceEffect, _
 
 // compare adds a later model, and replaces the fixed examples and the note with those of that model.
 func (e *sliceEffect) compare(ctx context.Context, r *request, point *api.AccuracyPoint) error {
-	models, err := r.openModels(ctx, modelOf(point), modelOf(e.Before), point.EvalSet)
+	models, err := r.findModels(ctx, modelOf(point), modelOf(e.Before), point.EvalSet)
 	if err != nil {
 		return err
 	}
@@ -187,8 +187,12 @@ func (e *sliceEffect) compare(ctx context.Context, r *request, point *api.Accura
 	}
 
 	e.Fixed = nil
-	if models.Obstacle != "" || !impact.Paired || models.shownSet.HasCounts {
+	if !impact.Paired {
 		return nil
+	}
+	err = models.chooseSet(ctx)
+	if err != nil || models.Obstacle != "" || models.shownSet.HasCounts {
+		return err
 	}
 	listing := &verdicts.Listing{Result: "fixed", Real: point.Origin == verdicts.Real, Sort: "-loss", Limit: fixedSamples}
 	fixed, err := models.examples(ctx, listing)
@@ -221,9 +225,9 @@ func (v *modelView) impactInSlice(ctx context.Context) (api.DatasetImpact, error
 func changeBadge(tested []api.ImpactSlice) badge {
 	switch {
 	case len(tested) == 0:
-		return badge{"too few examples", "quiet"}
+		return badge{Text: "too few examples"}
 	case !tested[0].Differs:
-		return badge{"no clear change", "quiet"}
+		return badge{Text: "no clear change"}
 	case tested[0].B < tested[0].A: // these are failure rates
 		return badge{"better", "good"}
 	}

@@ -65,3 +65,27 @@ func TestACampaignsPageFollowsASliceThroughTheLoop(t *testing.T) {
 	shows("/campaigns/loop/slice?where=light=low", "Failures net@3 fails on 10 examples of this slice in test")
 	shows("/campaigns/loop/slice?where=light=high", "No failures")
 }
+
+func TestTheAccuracyChartPrefersTheFixedSetToALargerSetOfARound(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+
+	c := newTrial(t)
+	const campaign = "{name: loop, space: lab, policy: flat, generator: noisy, samples: 8, rounds: 1, " +
+		"evaluation: {target: 40}, fixed_evaluation: 10, learn_from: [{model_line: net}]}"
+	if _, err := c.client.CreateCampaign(c.ctx, []byte(campaign)); err != nil {
+		t.Fatal(err)
+	}
+	c.round("loop", 1)
+	c.round("loop.fixed-set", 1)
+	c.scoreSamples("net@1", "loop.eval", 1, 0, "")
+	c.scoreSamples("net@1", "loop.fixed-set.eval", 1, 0, "")
+	c.seal("net@1")
+
+	for requested, want := range map[string]string{"": "loop.fixed-set.eval", "loop.eval": "loop.eval"} {
+		curves, err := c.client.Accuracy(c.ctx, "loop", api.AccuracyOptions{Exam: requested})
+		if err != nil || curves.Exam != want {
+			t.Errorf("with the exam %q, the chart is on %q, want %q: %v", requested, curves.Exam, want, err)
+		}
+	}
+}
