@@ -166,7 +166,7 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 	if text := fmt.Sprint(second.Loop.Steps); strings.Contains(text, "failed") {
 		t.Errorf("the alert lasts: %s", text)
 	}
-	requireOutput(t, second.Loop.Quality, "they have 14 of the 20 answers")
+	requireOutput(t, second.Loop.Quality, "on the night of 2025-03-02 they had 14 of the 20 answers")
 
 	// A night writes only its own samples, and a finished night does nothing again.
 	p.play(3, "third", api.NightPromoted, "third")
