@@ -208,7 +208,7 @@ func remarks(d *api.Decision, hasControl bool) (out []string) {
 			out = append(out, m.Sentence)
 		}
 	}
-	out = lists.Head(out, maxNotes)
+	out = lists.Map(lists.Head(out, maxNotes), describe.Reword)
 
 	if c := d.Canary; c != nil {
 		arm := api.Decision{Notes: c.Notes, CodedNotes: c.CodedNotes, Tilt: c.Tilt, Memory: c.Memory}

@@ -14,6 +14,7 @@ import (
 	"hone/loop"
 	"hone/loop/sample"
 	loopspace "hone/loop/space"
+	"hone/server/report/describe"
 )
 
 // imageSize is the size in pixels that is requested for the image of a single sample.
@@ -204,7 +205,7 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 				// The response lists all samples with these bytes. It may lack one that was never committed.
 				why, err := r.API.Why(ctx, item.Digest)
 				if made := lists.Find(why.Made, func(m *api.Made) bool { return m.Sample == name }); made != nil {
-					return lineage{made, trimSliceName(made.Slice, made.Sentence), why.Scores, len(why.Made) - 1}, nil
+					return lineage{made, trimSliceName(made.Slice, describe.Reword(made.Sentence)), why.Scores, len(why.Made) - 1}, nil
 				}
 				if errors.Is(err, loop.ErrNotFound) {
 					err = nil

@@ -173,7 +173,7 @@ func writeDetails(w io.Writer, d *api.Decision) {
 
 func describeNotes(sentences []string, coded []api.RoundNote, tilt *api.Tilt) *describe.Document {
 	notes := roundnote.Show(sentences, coded, roundnote.Context{Tilted: tilt != nil})
-	return describe.List("notes", "Notes", notes)
+	return describe.List("notes", "Notes", lists.Map(notes, describe.Reword))
 }
 
 // explainFixedRequest explains a round of a fixed request (hone make).

@@ -17,6 +17,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/sample"
+	"hone/server/report/describe"
 )
 
 // SampleCommand returns `hone sample`.
@@ -133,7 +134,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 			"shows", made.Shows,
 			"assets", humanize.List(made.Assets),
 			"requested by", made.AskedFor,
-			"because", made.Sentence,
+			"because", describe.Reword(made.Sentence),
 			"evidence", describeEvidence(&made),
 			"tilted by", humanize.Optional("%s (its sample scores changed the levels' shares)", humanize.List(made.TiltedBy)),
 			"policy", made.Policy,

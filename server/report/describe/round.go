@@ -92,18 +92,24 @@ var (
 	statedAnchor  = regexp.MustCompile(`It (?:failed|had) [\d.]+% when first boosted in round`)
 )
 
-// Reason says why a round has one of its [Parts], or returns "" if the part has no reason. It corrects the stored sentence:
-//
-//   - That may state the samples of one level of quota_by, instead of the part's.
-//   - Its rate for the round of the first boost pools several models, and so contradicts what that round has stated.
-//   - It states the newest model's rate, whereas the share follows from the smoothed one.
+// Reword prepares a round's stored reason or note for display. The rate that those give for the round of a slice's first
+// boost pools several models, and so differs from the rate which that round has stated. A reason loses that figure. A note
+// on damping rests on it, and says what it is.
+func Reword(sentence string) string {
+	sentence = statedAnchor.ReplaceAllString(sentence, "It was first boosted in round")
+	return strings.Replace(sentence, " when first boosted in round", " over the models before its first boost in round", 1)
+}
+
+// Reason says why a round has one of its [Parts], or returns "" if the part has no reason. The stored sentence may have the
+// samples of one level of quota_by, which it replaces with the part's. That sentence also states only the newest model's
+// rate, whereas the share follows from the smoothed one.
 func Reason(part *api.Component) string {
 	reason := part.Reason
 	if reason == nil {
 		return ""
 	}
 
-	text := statedAnchor.ReplaceAllString(reason.Sentence, "It was first boosted in round")
+	text := Reword(reason.Sentence)
 	if match := statedSamples.FindStringSubmatch(text); match != nil && match[3] != fmt.Sprint(part.Quota) {
 		lead := cmp.Or(match[2], humanize.Percent(part.Share)+match[1])
 		text = strings.Replace(text, match[0], fmt.Sprint(lead, part.Quota, " samples"), 1)

@@ -57,6 +57,11 @@ func TestAReasonAgreesWithItsPart(t *testing.T) {
 	}
 }
 
+func TestANoteOnDampingSaysWhichRateItCompares(t *testing.T) {
+	memory := []api.Memory{{Name: "fog", Sentence: "fog failed 41% when first boosted in round 2 and 39% in round 4"}}
+	expectHTML(t, Damped(memory), "failed 41% over the models before its first boost in round 2 and 39% in round 4")
+}
+
 func TestPartsJoinTheLevelsOfQuotaByWithinEachArm(t *testing.T) {
 	var d api.Decision
 	for _, canary := range []bool{false, true} {

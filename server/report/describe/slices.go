@@ -44,7 +44,7 @@ func Damped(memory []api.Memory) *Document {
 		}
 		items = append(items, fmt.Sprintf(
 			"%s: %s; since round %d it has received %s, including this round's. %s",
-			m.Name, state, m.Since, humanize.Count(m.Samples, "sample"), m.Sentence))
+			m.Name, state, m.Since, humanize.Count(m.Samples, "sample"), Reword(m.Sentence)))
 	}
 	return List("damped", "Damped or quarantined", items)
 }
