@@ -117,8 +117,7 @@ func (l *Leader) Leave(s *state.State, id string, now time.Time) (worker string,
 		l.wants.Dispatch = true
 	}
 
-	wasDrained := sess.steered.To == state.WorkerDraining && sess.steered.Blocks(sess.worker.Process)
-	wasExpected := sess.isStopping || wasDrained
+	wasExpected := sess.isStopping || sess.steered.Blocks(sess.worker.Process) // a user has held or drained it
 	if hasUnits || !wasExpected {
 		entry := absence{sess.worker.Name, now.Add(l.options.ReconnectWindow), sess.worker.Pool.Preemptions > 0}
 		l.disconnected = append(l.disconnected, entry)

@@ -103,7 +103,7 @@ var fleetAgreements = []walkAgreement{
 			isConnected := slices.ContainsFunc(connected, func(worker api.Worker) bool { return worker.Name == name })
 			w.showsIf(isConnected, "/fleet#workers", name)
 			w.showsIf(isConnected, "/fleet/"+name+"#head", "connected since")
-			w.showsIf(!isConnected, "/fleet/"+name+"#head", "not connected")
+			w.showsIf(!isConnected, "/fleet/"+name+"#head", "No worker of this name is connected")
 		}
 	}},
 	{"the nodes and hone cluster status", func(w *walk) {
