@@ -53,7 +53,8 @@
 // Its route caches the result, or the view does with [cached], so no SQL runs while nothing changes.
 //
 // The pages of examples have no routes of their own: package verdicts builds their queries, which run with the
-// visitor's role. Their first paint waits for the grid, and [cachedCurrent] keeps an erased example out of it.
+// visitor's role. Their first paint waits for the grid, unless a deferred comparison must choose the set, and
+// [cachedCurrent] keeps an erased example out of it.
 // [hone/analytics/verdicts.Source.FindSamples] finds the image of an outcome that has only a name.
 //
 // The panel of trainings is part of several pages. It takes the trials from the list of models, and their curves from

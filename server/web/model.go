@@ -39,6 +39,8 @@ type modelView struct {
 	Confusion  deferred[confusionView]
 	// Errors, if set, replace the obstacle.
 	Errors *detectorErrors
+	// Comparison is set while the page waits for the comparison that chooses its set, or if that has failed.
+	Comparison *deferred[*verdicts.Gate]
 	// Classes is the table of results by class. It is empty if the model has none.
 	Classes deferred[report.ClassTable]
 	// Trainings is the model's sweep, or nil.
@@ -88,8 +90,9 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		return view, err
 	}
 	if view.Obstacle == "" {
-		if err := view.compareVersions(ctx); err != nil {
-			return nil, err
+		view.compareVersions()
+		if view.Comparison != nil {
+			return view, nil
 		}
 		if err := view.chooseSet(ctx); err != nil {
 			return nil, err
@@ -199,24 +202,34 @@ func (v *modelView) chooseSet(ctx context.Context) (err error) {
 // compareVersions compares two sealed versions of one line as "hone model compare" does, and selects the set of that
 // comparison. If the models share no examples, the page lists those of its model alone. The command knows no choice of a
 // task, and the arms of an experiment have their own verdict, so [modelView.summarise] compares those itself.
-func (v *modelView) compareVersions(ctx context.Context) error {
+func (v *modelView) compareVersions() {
 	isSuccessor := v.Control != nil && v.Control.ModelLine == v.ModelLine && v.Control.Sealed && v.Sealed
 	if !isSuccessor || v.selection.Task != nil {
-		return nil
+		return
 	}
 
 	scope := verdicts.Scope{Space: v.selection.Space.Name, EvalSet: v.selection.EvalSet}
 	key := []any{scope.Space, scope.EvalSet, v.selection.Space.Version}
-	gate, err := cachedForModels(ctx, v.r, v.compared, key, func(ctx context.Context) (*verdicts.Gate, error) {
-		return verdicts.Versions(ctx, v.r.API, [2]string{v.Control.Name, v.Name}, scope)
+	var comparison deferred[*verdicts.Gate]
+	loader := v.r.deferredLoader()
+	comparison.load(loader, func(ctx context.Context) (*verdicts.Gate, error) {
+		return cachedForModels(ctx, v.r, v.compared, key, func(ctx context.Context) (*verdicts.Gate, error) {
+			gate, err := verdicts.Versions(ctx, v.r.API, [2]string{v.Control.Name, v.Name}, scope)
+			_, err = verdicts.Obstacle(err)
+			return gate, err
+		})
 	})
+	loader.wait()
+	if comparison.Value == nil {
+		v.Comparison = &comparison
+		return
+	}
 
 	// Without a comparison of accuracies, the page may still have examples to list, and otherwise names the obstacle.
+	gate := *comparison.Value
 	isAccuracy := func(s verdicts.GatedSet) bool { return s.Metric == "" }
-	hasAccuracy := err == nil && (len(gate.Sets) == 0 || slices.ContainsFunc(gate.Sets, isAccuracy))
-	if !hasAccuracy {
-		_, err = verdicts.Obstacle(err)
-		return err
+	if gate == nil || (len(gate.Sets) > 0 && !slices.ContainsFunc(gate.Sets, isAccuracy)) {
+		return
 	}
 
 	v.gate = gate
@@ -226,7 +239,6 @@ func (v *modelView) compareVersions(ctx context.Context) error {
 	if !strings.Contains(gate.EvalSet, ", ") { // a list has a set for each model
 		v.selection.EvalSet = gate.EvalSet
 	}
-	return nil
 }
 
 // IsUnpaired reports whether the two models are compared on different examples.
@@ -287,6 +299,9 @@ func loadModel(r *request) (page, error) {
 		return page{}, err
 	}
 	v.OfLoop = ofLoop
+	if v.Comparison != nil {
+		return page{Title: v.Name, JSON: "/v1/models", Data: v}, nil
+	}
 	if v.shownSet.OnlySummaries {
 		v.Obstacle = onlySummaries
 	}
