@@ -129,7 +129,7 @@ func (v *trainingsView) addCurves(ctx context.Context, r *request) ([]choice, er
 // running training depend on the node's.
 func (v *trainingsView) cachedCurves(ctx context.Context, r *request, s *verdicts.Source, models []modelRow) (sweepCurves, error) {
 	read := func(ctx context.Context) (sweepCurves, error) {
-		return v.sweep.readCurves(ctx, s, models, r.query("curve"), r.query("curve-set"))
+		return v.readCurves(ctx, s, models, r.query("curve"), r.query("curve-set"))
 	}
 	key := []any{v.sweep, r.query("curve"), r.query("curve-set")}
 	if slices.ContainsFunc(models, func(m modelRow) bool { return m.State == loop.TrainingRunning }) {
