@@ -225,7 +225,7 @@ func TestDemoSuggestions(t *testing.T) {
 		if strings.HasPrefix(line, "   export ") || (script != nil && strings.HasPrefix(line, "   ")) {
 			script = append(script, line)
 		}
-		if strings.Contains(line, "stays up on http://"+address) {
+		if strings.Contains(line, "stays up") && strings.Contains(line, "http://"+address) {
 			close(isUp)
 		}
 	})
