@@ -79,7 +79,7 @@ func TestCanaryByCommands(t *testing.T) {
 		typed{"campaign show c", 0, []string{"policy careful@1", "canary careful@2 on 50.0% of each round"}},
 		typed{"round show c 1", 0, []string{"DOMAIN NUMBER ARM SLICE", "train 0 stable everything 50.0% 100", "train 1 canary everything 50.0% 100", "evaluation 2 canary everything 50.0% 80 mixture"}},
 		typed{"round explain c 1", 0, []string{"The round has two arms: 100 training samples are decided by the canary (policy version 2, strategy uniform), and the rest by version 1."}},
-		typed{"policy canary careful", 0, []string{"Campaign c tried careful@2 on 50.0% of 1 rounds beside careful@1; the canary is running.", "cannot be compared: a sealed model was evaluated on 0 samples",
+		typed{"policy canary careful", 0, []string{"Campaign c tried careful@2 on 50.0% of 1 round beside careful@1; the canary is running.", "cannot be compared: a sealed model was evaluated on 0 samples",
 			"nothing here says which of them made it better or worse", "hone experiment create"}},
 	)
 

@@ -126,9 +126,9 @@ func writeCanaryTrial(w io.Writer, policy string, trial *api.CanaryTrial) {
 		state = "the canary is running"
 	}
 
-	fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; %[7]s.\n",
+	fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %s beside %[2]s@%[6]d; %[7]s.\n",
 		trial.Campaign, policy, trial.Canary, humanize.Percent(trial.Share),
-		len(trial.Rounds), trial.Stable, state)
+		humanize.Count(len(trial.Rounds), "round"), trial.Stable, state)
 	if len(trial.Rounds) == 0 {
 		fmt.Fprint(w, "Its next round will be the first with two arms.\n\n")
 		return

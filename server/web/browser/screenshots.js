@@ -1,9 +1,10 @@
 // Takes screenshots of real runs: screenshots.js [SCENE...] [DIRECTORY/]. It writes the pictures of the README and docs/, which
 // needs pngquant. Given a directory, it writes every view into that instead, in both themes and at 400 px. The default is all scenes.
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { promisify } from "node:util";
 import { launch } from "./browser.js";
 import { Cluster, fixtures, until } from "./cluster.js";
 import { drawPart, side } from "./fixtures/parts.js";
@@ -35,7 +36,6 @@ const scenes = {
       problem: "/fleet/gone",
     },
     pictures: {
-      "docs/images/web-overview.png": ["overview", "light"],
       "docs/images/web-fleet.png": ["fleet", "dark"],
     },
   },
@@ -47,16 +47,19 @@ const scenes = {
       report: (cluster) => `file://${join(cluster.dir, "demo", "report.html")}`,
     },
     pictures: {
-      "docs/images/web-campaign.png": ["campaign", "light"],
-      "docs/images/report.png": ["report", "light", 1000],
+      "docs/images/web-campaign.png": ["campaign", "light", 1360, (page) => endBelow(page, "#story")],
     },
+  },
+  sweep: {
+    start: sweep,
+    views: { sweep: "/campaigns/loop" },
+    pictures: { "docs/images/web-trainings.png": ["sweep", "light", 1360, (page) => page.locator("#trainings")] },
   },
   nightly: {
     start: nightly,
     views: { loop: "/loops/parts-nightly", history: "/models/parts-nightly", models: "/models", overview: "/", refused },
     pictures: {
       "docs/images/web-loop.png": ["loop", "light", 1200, loopChart],
-      "docs/images/web-refused.png": ["refused", "light"],
     },
   },
   starter: {
@@ -75,12 +78,8 @@ const scenes = {
       sql: `/sql?q=${encodeURIComponent(query)}`,
     },
     pictures: {
-      "docs/images/web-samples.jpg": ["samples", "light"],
       "docs/images/web-decisions.png": ["decisions", "light"],
       "docs/images/web-mixture.png": ["mixture", "light", 1000, (page) => page.locator("#mixture")],
-      "docs/images/web-slice.jpg": ["failing", "light", 1100, sliceWithSamples],
-      "docs/images/web-review.jpg": ["review", "dark"],
-      "docs/images/web-sql.png": ["sql", "light"],
     },
   },
   handwriting: {
@@ -136,6 +135,22 @@ async function demo() {
   const process = cluster.spawn(["demo", "--data", "demo"]);
   cluster.nodes.push({ url: (await process.prints(/Hone runs on (\S+)/))[1], process });
   await until("the demo writes its report", () => existsSync(join(cluster.dir, "demo", "report.html")), 900_000);
+  return cluster;
+}
+
+// sweep is the README's campaign, with twelve trials on its first round.
+async function sweep() {
+  const cluster = await Cluster.start();
+  await cluster.hone("init", "--example", "python", "parts");
+  cluster.environment.PYTHONPATH = `${resolve("python/src")}:${join(cluster.dir, "parts")}`;
+  cluster.spawn(["work", "--generator-cmd", "parts=python3 parts/generator.py"]);
+  await cluster.hone("space", "put", "parts/space.yaml");
+  await cluster.hone("policy", "put", "parts/policy.yaml");
+  await cluster.put("campaign", {
+    ...{ name: "loop", space: "parts", generator: "parts", policy: "parts-careful", seed: 1, samples: 400, rounds: 2 },
+    ...{ evaluation: { target: 300 }, learn_from: [{ model_line: "net", trials: 12 }] },
+  });
+  await promisify(execFile)("python3", [join(fixtures, "sweep.py")], { env: cluster.environment });
   return cluster;
 }
 
@@ -244,12 +259,6 @@ async function endBelow(page, selector) {
 
 function verdictWithSamples(page) {
   return endBelow(page, "#pictures");
-}
-
-// sliceWithSamples hides the failed examples, because simulated outcomes have no images.
-async function sliceWithSamples(page) {
-  await page.addStyleTag({ content: "#real-failures { display: none; }" });
-  return endBelow(page, "#beside");
 }
 
 async function enlargeSample(page) {
