@@ -36,7 +36,7 @@ type Night struct {
 	// UnknownModel outranks the history's own model in production, until a person promotes one.
 	UnknownModel string `json:"unknown_model,omitempty" doc:"The folder of the model in production, if the history lacks that model"`
 	// Replays is part of the model's version, because the results of an earlier model stay sealed.
-	Replays int `json:"replays,omitempty" minimum:"0" doc:"How often a person has had the night played again after its decision"`
+	Replays int `json:"replays,omitempty" minimum:"0" doc:"How often a person has had the night run again after its decision"`
 
 	Photographs *NightPhotographs `json:"photographs,omitempty" doc:"Omitted if the loop has no folder of photographs"`
 	Round       string            `json:"round,omitempty" example:"signs-nightly-1@7" doc:"The dataset version with the night's samples"`

@@ -1,4 +1,4 @@
-# Plays a project's night at 04:00. The image needs Hone, and the packages of the project's scripts. The volume has the
+# Runs a project's night at 04:00. The image needs Hone, and the packages of the project's scripts. The volume has the
 # project, with its folders .hone and hone-results, and the camera's folder.
 # For a shared server, add the variables HONE_SERVER and HONE_TOKEN.
 apiVersion: batch/v1
@@ -10,7 +10,7 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      # A further attempt continues the night, or plays the next one if midnight has passed. Keep the deadline above the
+      # A further attempt continues the night, or runs the next one if midnight has passed. Keep the deadline above the
       # key nightly: timeout.
       backoffLimit: 2
       activeDeadlineSeconds: 82800

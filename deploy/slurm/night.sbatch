@@ -1,10 +1,10 @@
 #!/bin/bash
-# One night of a project. To play it daily, add this line with scrontab -e:
+# One night of a project. To run it daily, add this line with scrontab -e:
 #
 #     0 4 * * * sbatch /path/to/night.sbatch /shared/task
 #
 # The arguments go to "hone night". scrontab does not pass your environment on, so give the path of hone at the end of
-# this file. A job that is requeued continues its night, or plays the next one if midnight has passed.
+# this file. A job that is requeued continues its night, or runs the next one if midnight has passed.
 #SBATCH --job-name=hone-night
 #SBATCH --gpus=1
 #SBATCH --cpus-per-task=8

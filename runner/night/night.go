@@ -22,12 +22,12 @@ import (
 	"hone/runner/workspace"
 )
 
-// Options say which night is played.
+// Options say which night is run.
 type Options struct {
 	workspace.Options
 	// Turn has a date such as 2026-12-01.
 	plan.Turn
-	// Check plays the night on a few samples and a temporary server, and keeps nothing.
+	// Check runs the night on a few samples and a temporary server, and keeps nothing.
 	Check bool
 }
 
@@ -45,8 +45,8 @@ type Result struct {
 	Warnings []string `json:"warnings"`
 }
 
-// Play plays one night of a project's loop, and calls show. It repeats no step that an earlier attempt has finished.
-func Play(ctx context.Context, options Options, show func(*Result) error) error {
+// Run runs one night of a project's loop, and calls show. It repeats no step that an earlier attempt has finished.
+func Run(ctx context.Context, options Options, show func(*Result) error) error {
 	if options.Check {
 		options.ServerURL = ""
 		options.Client = nil
@@ -87,7 +87,7 @@ func Play(ctx context.Context, options Options, show func(*Result) error) error 
 		if advice := s.task.advise(s.ws.Project); advice != "" && l.History.Standing.Champion() == nil {
 			s.notef("%s", advice)
 		}
-		return play(ctx, s, l, options.Turn, show)
+		return runTurn(ctx, s, l, options.Turn, show)
 	})
 }
 
@@ -113,7 +113,7 @@ func openLog(opening *workspace.Request, day string) (*os.File, error) {
 	return log, err
 }
 
-func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show func(*Result) error) error {
+func runTurn(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show func(*Result) error) error {
 	limit := s.ws.Nightly.Timeout
 	tooLong := s.ws.KeyErrorf("nightly: timeout: the night was stopped after %s; raise this key if it needs longer",
 		humanize.Seconds(limit.Seconds()))
@@ -121,8 +121,8 @@ func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show f
 	defer cancel()
 
 	isRepeated := l.History.IsDecided(s.day) && !turn.Again
-	playErr := l.Play(limited, turn)
-	if refusal, isRefused := errors.AsType[steps.Refusal](playErr); isRefused {
+	runErr := l.Run(limited, turn)
+	if refusal, isRefused := errors.AsType[steps.Refusal](runErr); isRefused {
 		return refusal.Cause
 	}
 	for _, e := range l.History.Entries {
@@ -130,7 +130,7 @@ func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show f
 			s.notef("Before the training, the loop has chosen %s for production, because %s.", e.Model, e.Reason)
 		}
 	}
-	if failure, hasFailed := errors.AsType[*steps.Failure](playErr); hasFailed {
+	if failure, hasFailed := errors.AsType[*steps.Failure](runErr); hasFailed {
 		return explainFailure(ctx, s, l.History, failure)
 	}
 
@@ -141,12 +141,12 @@ func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show f
 	if !isRepeated && !s.isCheck {
 		sendTestImages(limited, s, l.History, night)
 	}
-	if !isRepeated && playErr == nil {
+	if !isRepeated && runErr == nil {
 		tidy(ctx, s, l.History)
 	}
 	summary, err := summarise(ctx, s.ws, l.History)
 	if err != nil {
-		return errors.Join(playErr, err)
+		return errors.Join(runErr, err)
 	}
 
 	s.ws.StopReporting()
@@ -159,7 +159,7 @@ func play(ctx context.Context, s *session, l *steps.Loop, turn plan.Turn, show f
 	result.Notes = append([]string{}, s.notes...)
 	result.Warnings = append([]string{}, s.ws.Warnings()...)
 	result.Sorting = s.mentionSorting(result.Loop.Steps)
-	return errors.Join(show(result), playErr)
+	return errors.Join(show(result), runErr)
 }
 
 // mentionSorting adds the folder to-label to the step that asks for labels. It returns that folder, or "" if there is none.

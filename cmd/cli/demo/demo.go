@@ -229,7 +229,7 @@ func ownExecutable() (string, error) {
 	return filepath.Abs(path)
 }
 
-// useCluster starts the workers, plays the demo, and stops the workers.
+// useCluster starts the workers, runs the demo, and stops the workers.
 func (d *demo) useCluster(ctx context.Context) error {
 	workCtx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -244,11 +244,11 @@ func (d *demo) useCluster(ctx context.Context) error {
 		fleet.Go(func() error { return agent.Run(fleetCtx) })
 	}
 
-	play := d.compare
+	run := d.compare
 	if d.calendar != nil {
-		play = d.playNights
+		run = d.runNights
 	}
-	err := play(fleetCtx)
+	err := run(fleetCtx)
 	isFinished := err == nil
 	if isFinished && d.keep {
 		d.screen.announceKeep(d)

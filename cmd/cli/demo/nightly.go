@@ -44,8 +44,8 @@ type nightlyDemo struct {
 	launched *shapes.Learner
 }
 
-// playNights runs the nightly demo, and prints its story and its result.
-func (d *demo) playNights(ctx context.Context) (err error) {
+// runNights runs the nightly demo, and prints its story and its result.
+func (d *demo) runNights(ctx context.Context) (err error) {
 	n := &nightlyDemo{demo: d, executable: d.cluster.executable, url: d.cluster.webURL()}
 	n.project = filepath.Join(d.dir, "project")
 	n.story = &story{out: d.screen.out, client: d.client, calendar: d.calendar}

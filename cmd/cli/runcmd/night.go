@@ -88,7 +88,7 @@ func playNight(ctx context.Context, cmd *cli.Command) error {
 		return usage.Errorf("--listen is for the server that hone night starts, but --server or HONE_SERVER names another")
 	}
 
-	return night.Play(ctx, options, func(result *night.Result) error {
+	return night.Run(ctx, options, func(result *night.Result) error {
 		return cmdutil.Show(cmd, result, func(w io.Writer) { writeNight(w, result, options.Check) })
 	})
 }

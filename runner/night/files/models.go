@@ -149,7 +149,7 @@ func (r Results) Keep(n *api.Night) error {
 	if err := copyModel(n.Model, filepath.Dir(n.Model.Path), partial); err != nil {
 		return err
 	}
-	if err := filetree.RemoveAll(dir); err != nil { // a damaged copy, or that of a night which was played again
+	if err := filetree.RemoveAll(dir); err != nil { // a damaged copy, or that of a night which was run again
 		return err
 	}
 	return os.Rename(partial, dir)

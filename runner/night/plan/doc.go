@@ -1,7 +1,7 @@
 // Package plan has the decisions of a nightly loop. Each is a function of the loop's [History], of the project's
 // [Settings], and of facts that the caller has read tonight. The package does no I/O, and reads no clock.
 //
-//   - history.go: which night may be played, and what a repeated night keeps
+//   - history.go: which night may be run, and what a repeated night keeps
 //   - photographs.go: which photographs are tonight's, and whether they have changed
 //   - samples.go: the campaign and the round of tonight's samples, and the datasets to train on
 //   - log.go: the recent photographs, with the predictions that were made before anybody had labelled them

@@ -64,7 +64,7 @@ func (h *History) IsDecided(day string) bool {
 func (h *History) ModelName(night *api.Night) string { return h.Name + "@" + night.Version() }
 
 // Begin returns the running night of a day. A repeated night keeps its photographs, its round and its model, but it
-// measures the models again. A decided night is played again, and loses its model too. edit names a file that has changed since
+// measures the models again. A decided night is run again, and loses its model too. edit names a file that has changed since
 // the previous night, or is "".
 func (h *History) Begin(day, edit string) *api.Night {
 	night := &api.Night{Day: day, Number: len(h.Standing.Nights) + 1}

@@ -9,13 +9,13 @@ import (
 	"hone/loop"
 )
 
-// This file decides whether a copy of the project may play a night. A person overrules each refusal, except that of the
+// This file decides whether a copy of the project may run a night. A person overrules each refusal, except that of the
 // nights' order, by taking the loop over.
 
-// Turn is a request to play a night.
+// Turn is a request to run a night.
 type Turn struct {
 	Day string
-	// Again plays a night that has decided on its model. TakeOver accepts a loop whose history and files disagree.
+	// Again runs a night that has decided on its model. TakeOver accepts a loop whose history and files disagree.
 	Again, TakeOver bool
 }
 
@@ -52,7 +52,7 @@ func (h *History) CheckResults(r *Results, runner string) error {
 // abandonedAfter is the time after which another copy of the project may take over a night that has not ended.
 const abandonedAfter = 12 * time.Hour
 
-// CheckTurn returns a conflict if a copy of the project, identified by runner, must not play a night now.
+// CheckTurn returns a conflict if a copy of the project, identified by runner, must not run a night now.
 func (h *History) CheckTurn(turn Turn, runner string, now time.Time) error {
 	last := h.Standing.Last()
 	if last == nil {
@@ -62,7 +62,7 @@ func (h *History) CheckTurn(turn Turn, runner string, now time.Time) error {
 		return h.Standing.CheckReplay(h.Standing.NightOn(turn.Day))
 	}
 
-	// A night after today was played with a wrong clock. If all nights are later, tonight's clock is the wrong one.
+	// A night after today was run with a wrong clock. If all nights are later, tonight's clock is the wrong one.
 	today := max(turn.Day, now.Format(time.DateOnly))
 	later := lists.Filter(h.Standing.Nights, func(n *api.Night) bool { return n.Day > turn.Day })
 	for _, night := range slices.Backward(later) {

@@ -1,5 +1,5 @@
-// Package steps plays a night. Each step reads facts from the [World], calls a decision of [hone/runner/night/plan], and
-// acts on the world. The package does no I/O itself, so its tests play whole years in memory, and fail each call in turn.
+// Package steps runs a night. Each step reads facts from the [World], calls a decision of [hone/runner/night/plan], and
+// acts on the world. The package does no I/O itself, so its tests run whole years in memory, and fail each call in turn.
 // [hone/runner/night] implements the world with the server, the project's commands and its files.
 //
 // # Failures

@@ -31,7 +31,7 @@ func (r Refusal) Error() string { return r.Cause.Error() }
 
 func (r Refusal) Unwrap() error { return r.Cause }
 
-// attempt is one attempt to play a night.
+// attempt is one attempt to run a night.
 type attempt struct {
 	loop     *Loop
 	world    *World
@@ -55,9 +55,9 @@ type step struct {
 	take func(context.Context) error
 }
 
-// Play takes a night to its decision, unless it has one, and deploys the champion. It repeats no work
+// Run takes a night to its decision, unless it has one, and deploys the champion. It repeats no work
 // that an earlier attempt has finished. An error other than a [Refusal] or a [Failure] is that of the deployment.
-func (l *Loop) Play(ctx context.Context, turn plan.Turn) error {
+func (l *Loop) Run(ctx context.Context, turn plan.Turn) error {
 	runner, edit, err := l.World.Project.Identify()
 	isRepeated := l.History.IsDecided(turn.Day) && !turn.Again
 	if err == nil && !isRepeated {

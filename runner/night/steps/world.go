@@ -185,7 +185,7 @@ type Production interface {
 	SaveClasses(model Model) error
 	// Model returns a night's model with its classes, which are nil if they are unknown.
 	Model(night *api.Night) (Model, error)
-	// Inspect compares the folder hone-results with the nights of a history. Unless this copy of the project has played the
+	// Inspect compares the folder hone-results with the nights of a history. Unless this copy of the project has run the
 	// last of them, it also checks the models' digests.
 	Inspect(nights []*api.Night, isOwnHistory bool) (plan.Results, error)
 	// Accept gives the model in the folder production a place of its own, where no night replaces or deletes it.

@@ -180,7 +180,7 @@ func (w *world) command(f fault, run func(*steps.Loop) error) (err error) {
 func (w *world) playNight(f fault) error {
 	turn := w.turn
 	turn.Day = w.today.date
-	return w.command(f, func(l *steps.Loop) error { return l.Play(w.t.Context(), turn) })
+	return w.command(f, func(l *steps.Loop) error { return l.Run(w.t.Context(), turn) })
 }
 
 // act takes the day's action, if a person has one. To promote is to take the last night's model.
