@@ -154,7 +154,7 @@ func (p *pairing) unseenLoss(set *GatedSet) string {
 		text = "An overall loss is unlikely"
 	}
 	if n := len(sorted); n > 0 && bound(sorted[n-1]) > 0 {
-		text += fmt.Sprintf("; in the median slice up to %s, and in %s up to %s",
+		text += fmt.Sprintf(". In the median slice, a loss of up to %s is possible, and in %s one of up to %s",
 			format(bound(sorted[(n-1)/2])), humanize.Printable(sorted[n-1].Name), format(bound(sorted[n-1])))
 	}
 	return text + "."

@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/url"
 	"strconv"
 
@@ -26,7 +27,7 @@ type sliceView struct {
 	// Gates has the gates' pass rates in the slice, and Overall those in the whole campaign.
 	Gates   deferred[api.PassRates]
 	Overall deferred[api.PassRates]
-	// Failures stand beside Columns, which have the samples of the first and of the latest round.
+	// Failures stand beside Columns, which have the samples of an early and of the latest round.
 	Failures deferred[sliceFailures]
 	Columns  []*sliceColumn
 }
@@ -59,6 +60,7 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 	}
 
 	v := sliceView{campaignFrame: f, Slice: sliceName(slice)}
+	firstRound := 1
 	decision, err := f.decision(f.Round)
 	if err != nil {
 		return page{}, err
@@ -69,6 +71,10 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 			return len(p.Slice) > 0 && (lists.HasEntries(p.Slice, slice) || lists.HasEntries(slice, p.Slice))
 		}
 		v.Boosts = lists.Head(lists.Filter(f.parts(decision), overlaps), maxParts)
+		remembered, _ := lists.First(decision.Memory, func(m api.Memory) bool { return maps.Equal(m.Slice, slice) })
+		if remembered.Since < f.Round {
+			firstRound = max(1, remembered.Since)
+		}
 	}
 
 	policy, err := f.policy()
@@ -94,9 +100,9 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 		return r.API.PassRates(ctx, f.Name, api.Selection{})
 	})
 
-	// Load the columns of images: the failures, the first round, and the latest round.
+	// Load the columns of images: the failures, the round of the first boost or else round 1, and the latest round.
 	v.Failures.load(loader, f.newestFailures)
-	v.addRound(loader, 1)
+	v.addRound(loader, firstRound)
 	if f.Round > 1 {
 		v.addRound(loader, f.Round)
 	}
@@ -168,57 +174,66 @@ type sliceFailures struct {
 // newestFailures takes the model and the set from the request's URL. The default is the campaign's newest model with
 // outcomes on real examples, or else its newest model.
 func (f *campaignFrame) newestFailures(ctx context.Context) (sliceFailures, error) {
-	if model := f.r.query("model"); model != "" {
-		return f.r.failures(ctx, model, f.r.query("set"))
+	name := f.r.query("model")
+	firstSet := f.r.query("set")
+	if name == "" {
+		curves, err := f.r.API.Accuracy(ctx, f.Name, f.r.accuracyOptions())
+		if err != nil || len(curves.Slices[0].Campaign) == 0 {
+			return sliceFailures{}, err
+		}
+		name = cmp.Or(curves.Model, modelOf(report.NewFigure(&curves.Slices[0]).Now))
+		firstSet = cmp.Or(firstSet, curves.Exam)
 	}
 
-	curves, err := f.r.API.Accuracy(ctx, f.Name, f.r.accuracyOptions())
+	sets, err := f.r.openSets(ctx, name, firstSet)
 	if err != nil {
 		return sliceFailures{}, err
 	}
-	newest := report.NewFigure(&curves.Slices[0])
-	if newest == nil {
-		return sliceFailures{}, nil
-	}
-	return f.r.failures(ctx, cmp.Or(curves.Model, modelOf(newest.Now)), cmp.Or(f.r.query("set"), curves.Exam))
+	return findFailures(ctx, name, sets)
 }
 
-// failures finds a model's failures in the request's slice. It prefers real examples, and then firstSet. If the
-// request's URL names a set, it searches no other.
-func (r *request) failures(ctx context.Context, name, firstSet string) (sliceFailures, error) {
-	first, err := r.openModels(ctx, name, "", firstSet)
-	if err != nil {
-		return sliceFailures{}, err
-	}
+// openSets opens a model on firstSet, and then on its other sets, unless the request's URL names one. It omits the sets
+// without examples.
+func (r *request) openSets(ctx context.Context, name, firstSet string) (opened []*modelView, _ error) {
 	sets := []string{firstSet}
-	if r.query("set") == "" {
-		sets = lists.Head(append(sets, first.allSets...), maxSearchedSets)
-	}
 
+	// The model's sets are known only once it has been opened, so the list grows in the first iteration.
+	for i := 0; i < min(len(sets), maxSearchedSets); i++ {
+		model, err := r.openModels(ctx, name, "", sets[i])
+		if err != nil {
+			return nil, err
+		}
+		if i == 0 && r.query("set") == "" {
+			sets = append(sets, model.allSets...)
+		}
+		if model.Obstacle == "" {
+			opened = append(opened, model)
+		}
+	}
+	return opened, nil
+}
+
+// findFailures returns a model's failures in the request's slice, from the first set that has any. It prefers real examples.
+func findFailures(ctx context.Context, name string, sets []*modelView) (sliceFailures, error) {
 	none := sliceFailures{Model: name}
 	for _, onlyReal := range []bool{true, false} {
-		for _, set := range sets {
-			model, err := r.openModels(ctx, name, "", set)
-			if err != nil {
-				return none, err
-			}
-			if model.Obstacle != "" || (onlyReal && model.shownSet.Origin == verdicts.Synthetic) {
+		for _, model := range sets {
+			if onlyReal && model.shownSet.Origin == verdicts.Synthetic {
 				continue
 			}
-
-			listing := &verdicts.Listing{Result: "wrong", Real: onlyReal, Sort: "-loss", Limit: sliceSamples}
-			found, err := model.examples(ctx, listing)
+			found, err := model.examples(ctx, &verdicts.Listing{Result: "wrong", Real: onlyReal, Sort: "-loss", Limit: sliceSamples})
 			if err != nil {
 				return none, err
 			}
-			shown := model.shownSet.Name
+
+			set := model.shownSet.Name
 			if found.Counts["wrong"] > 0 {
 				found.Gallery.ID = "-failed"
-				all := modelURL(name, url.Values{"set": {shown}, "where": r.where(), "result": {"wrong"}})
-				return sliceFailures{examplesView: found, Model: name, Sets: []string{shown}, IsReal: onlyReal, URL: all}, nil
+				all := modelURL(name, url.Values{"set": {set}, "where": model.r.where(), "result": {"wrong"}})
+				return sliceFailures{examplesView: found, Model: name, Sets: []string{set}, IsReal: onlyReal, URL: all}, nil
 			}
 			if found.Counts[anyResult] > 0 {
-				none.Sets = lists.AppendUnique(none.Sets, shown)
+				none.Sets = lists.AppendUnique(none.Sets, set)
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
+	"hone/loop/space"
 	"hone/server/report"
 )
 
@@ -20,10 +21,11 @@ import (
 const fixedSamples = 4
 
 // story follows one boosted slice through the loop, in three steps: the failures that caused the boost, the samples
-// that were generated for it, and the results of the later models.
+// that were generated for it, and the results of the later models. An empty slice stands for the latest round's samples
+// that follow failures anywhere in the space.
 type story struct {
 	api.Memory
-	// URL leads to the slice's page, ReasonURL to the mixture that first boosted it, and SamplesURL to its samples.
+	// URL leads to the slice's page, ReasonURL to the mixture that first boosted it, and SamplesURL to that round's samples.
 	URL, ReasonURL, SamplesURL string
 	Filters                    filters
 	Failures                   deferred[sliceFailures]
@@ -40,6 +42,9 @@ type sliceEffect struct {
 	// Control is the counterpart of the newest model in the campaign ControlName, or nil.
 	Control     *api.AccuracyPoint
 	ControlName string
+	// OverallBefore and Overall are the results of Before and of the newest model in the whole space. They may be nil.
+	OverallBefore *api.AccuracyPoint
+	Overall       laterModel
 	// Fixed has examples that Before gets wrong, and the newest model gets right. It is nil if they share no examples.
 	Fixed *examplesView
 	// Note says what limits the comparison, if anything.
@@ -66,14 +71,25 @@ func (e *sliceEffect) Newest() *laterModel {
 func boostedSlices(d *api.Decision, round int) []api.Memory {
 	boosted := slices.Clone(d.Memory)
 
-	// Only some strategies keep a memory.
+	anywhere := api.Memory{Name: sliceName(nil), Since: round}
 	for _, c := range d.Components {
-		followsFailures := c.Domain == sample.Train.String() && len(c.Slice) > 0 && c.Reason != nil && c.Reason.Failures > 0
+		if c.Domain != sample.Train.String() || c.Reason == nil {
+			continue
+		}
+		if c.Replay || c.Over == string(space.OverCurriculum) {
+			anywhere.Samples += c.Quota
+			continue
+		}
+
+		// Only some strategies keep a memory.
 		isListed := slices.ContainsFunc(boosted, func(m api.Memory) bool { return maps.Equal(m.Slice, c.Slice) })
-		if followsFailures && !isListed {
+		if len(c.Slice) > 0 && c.Reason.Failures > 0 && !isListed {
 			since := cmp.Or(c.Reason.Since, round)
 			boosted = append(boosted, api.Memory{Name: sliceName(c.Slice), Slice: c.Slice, Since: since, Samples: c.Quota})
 		}
+	}
+	if anywhere.Samples > 0 {
+		boosted = append(boosted, anywhere)
 	}
 
 	lists.SortByDescending(boosted, func(m api.Memory) float64 {
@@ -96,7 +112,7 @@ func (f *campaignFrame) story(loader *deferredLoader, boosted []api.Memory) *sto
 	s.Filters = f.r.filters("story", newChoice("story", "Slice", s.Name, lists.Head(names, maxParts)))
 	s.URL = f.SliceURL(s.Slice)
 	s.ReasonURL = f.r.with("round", strconv.Itoa(s.Since)) + "#mixture"
-	s.SamplesURL = withWhere(f.URL+"/samples", api.Where(s.Slice)) + "&split=train"
+	s.SamplesURL = withQuery(f.URL+"/samples", url.Values{"where": api.Where(s.Slice), "split": {"train"}, "round": {strconv.Itoa(s.Since)}})
 
 	inSlice := f.within(s.Slice)
 	s.Failures.load(loader, func(ctx context.Context) (sliceFailures, error) {
@@ -108,7 +124,11 @@ func (f *campaignFrame) story(loader *deferredLoader, boosted []api.Memory) *sto
 		if before == nil {
 			return sliceFailures{}, nil
 		}
-		return inSlice.r.failures(ctx, modelOf(before), before.EvalSet)
+		sets, err := inSlice.r.openSets(ctx, modelOf(before), before.EvalSet)
+		if err != nil {
+			return sliceFailures{}, err
+		}
+		return findFailures(ctx, modelOf(before), lists.Prefer(sets, func(set *modelView) bool { return set.shownSet.Steers }))
 	})
 	s.Generated.load(loader, func(ctx context.Context) (gallery, error) {
 		filter := api.SampleFilter{Where: api.Where(s.Slice), Split: "train", Round: s.Since, Limit: sliceSamples}
@@ -146,7 +166,10 @@ func (f *campaignFrame) effect(ctx context.Context, round int) (e sliceEffect, _
 	if err != nil {
 		return e, err
 	}
-	curve := &curves.Slices[len(curves.Slices)-1]
+	curve := &curves.Slices[0]
+	if len(f.r.where()) > 0 {
+		curve = &curves.Slices[len(curves.Slices)-1]
+	}
 	before, later := splitAtRound(curve.Campaign, round)
 	e.Before = before
 	if before == nil || len(later) == 0 {
@@ -160,10 +183,14 @@ func (f *campaignFrame) effect(ctx context.Context, round int) (e sliceEffect, _
 	}
 	e.Control = report.Counterpart(curve.Control, e.Newest().AccuracyPoint)
 	e.ControlName = curves.Control
+
+	overall := curves.Slices[0].Campaign
+	e.OverallBefore = lists.Find(overall, func(p *api.AccuracyPoint) bool { return modelOf(p) == modelOf(before) })
+	e.Overall.AccuracyPoint = lists.Find(overall, func(p *api.AccuracyPoint) bool { return modelOf(p) == modelOf(e.Newest().AccuracyPoint) })
 	return e, nil
 }
 
-// compare adds a later model, and replaces the fixed examples and the note with those of that model.
+// compare adds a later model, and replaces the overall change, the fixed examples and the note with its own.
 func (e *sliceEffect) compare(ctx context.Context, r *request, point *api.AccuracyPoint) error {
 	models, err := r.findModels(ctx, modelOf(point), modelOf(e.Before), point.EvalSet)
 	if err != nil {
@@ -175,6 +202,10 @@ func (e *sliceEffect) compare(ctx context.Context, r *request, point *api.Accura
 	}
 
 	e.Later = append(e.Later, laterModel{point, examplesURL(point, e.Before, r.slice()), changeBadge(impact.Slices)})
+	e.Overall = laterModel{URL: examplesURL(point, e.Before, nil)}
+	if impact.Everything.Examples > 0 {
+		e.Overall.Change = changeBadge([]api.ImpactSlice{impact.Everything})
+	}
 	switch {
 	case len(impact.Slices) == 0:
 		e.Note = "A test of the change needs " + plural(verdicts.MinGroups, "example") + " of this slice for each model."

@@ -131,12 +131,13 @@ func TestTheStoryIsOfTheSliceWithMostSamplesThatIsStillBoosted(t *testing.T) {
 		Components: []api.Component{
 			{Domain: "train", Slice: of("nut"), Quota: 50, Reason: &space.Reason{Failures: 3}},
 			{Domain: "train", Slice: of("bolt"), Quota: 200, Reason: &space.Reason{Failures: 3}},
+			{Domain: "train", Over: "curriculum", Quota: 150, Reason: &space.Reason{}},
 			{Domain: "train", Slice: of("pinned"), Quota: 500, Reason: &space.Reason{Asked: true}},
 		},
 	}
 
 	got := lists.Map(boostedSlices(decision, 4), func(m api.Memory) string { return m.Name })
-	if want := []string{"part=bolt", "part=nut", "part=noise"}; !slices.Equal(got, want) {
+	if want := []string{"part=bolt", "everything", "part=nut", "part=noise"}; !slices.Equal(got, want) {
 		t.Errorf("the slices are %q, want %q", got, want)
 	}
 }

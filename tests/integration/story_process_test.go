@@ -51,7 +51,7 @@ func TestACampaignsPageFollowsASliceThroughTheLoop(t *testing.T) {
 
 	evaluate(1, 80)
 	c.round("loop", 2)
-	shows("/campaigns/loop", "What the model got wrong net@1 fails on 80 examples of this slice in test",
+	shows("/campaigns/loop", "What the model got wrong net@1 fails on 80 examples in pool",
 		"What Hone generated Round 2 began to boost the slice", "No later model yet")
 
 	evaluate(2, 79)
@@ -59,10 +59,11 @@ func TestACampaignsPageFollowsASliceThroughTheLoop(t *testing.T) {
 
 	evaluate(3, 10)
 	shows("/campaigns/loop", "light=low : the accuracy went from 20.0% to 90.0% better", "net@3 has fixed 70 examples, and broken 0",
-		"net@1 before 20.0% of 100 net@2 no clear change 21.0% of 100 net@3 better 90.0% of 100", "!also steer")
+		"net@1 before 20.0% of 100 net@2 no clear change 21.0% of 100 net@3 better 90.0% of 100", "!also steer",
+		"Overall, it went from 60.0% to 95.0% better")
 	shows("/campaigns/loop?exam=pool", "These examples also steer the campaign")
 
-	shows("/campaigns/loop/slice?where=light=low", "Failures net@3 fails on 10 examples of this slice in test")
+	shows("/campaigns/loop/slice?where=light=low", "Failures net@3 fails on 10 examples in test", "Generated in round 2")
 	shows("/campaigns/loop/slice?where=light=high", "No failures")
 }
 

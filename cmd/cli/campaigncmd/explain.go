@@ -80,8 +80,8 @@ func explain(w io.Writer, r *api.Round) {
 	if canary := decision.Canary; canary != nil {
 		canaryStep := ""
 		if r.Round > 1 && outcomes > 0 {
-			canaryStep = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%.3g nats). ",
-				decision.PolicyVersion, humanize.Percent(canary.Step), canary.KL)
+			canaryStep = fmt.Sprintf("The canary's arm moved %s of its own planned way (%.3g nats). ",
+				humanize.Percent(canary.Step), canary.KL)
 		}
 		cmdutil.Paragraphf(w, "",
 			"%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
