@@ -35,6 +35,7 @@ type story struct {
 
 // sliceEffect is how the models have changed in a slice since its boost.
 type sliceEffect struct {
+	api.Age
 	// Before is the last model before the boost, or nil if it has no outcomes in the slice.
 	Before *api.AccuracyPoint
 	// Later has the first model after the boost, and then the newest one, if that is another.
@@ -42,9 +43,10 @@ type sliceEffect struct {
 	// Control is the counterpart of the newest model in the campaign ControlName, or nil.
 	Control     *api.AccuracyPoint
 	ControlName string
-	// OverallBefore and Overall are the results of Before and of the newest model in the whole space. They may be nil.
-	OverallBefore *api.AccuracyPoint
-	Overall       laterModel
+	// These are the results of Before, of the newest model and of Control in the whole space. They may be nil.
+	OverallBefore  *api.AccuracyPoint
+	Overall        laterModel
+	OverallControl *api.AccuracyPoint
 	// Fixed has examples that Before gets wrong, and the newest model gets right. It is nil if they share no examples.
 	Fixed *examplesView
 	// Note says what limits the comparison, if anything.
@@ -66,8 +68,8 @@ func (e *sliceEffect) Newest() *laterModel {
 	return &e.Later[len(e.Later)-1]
 }
 
-// boostedSlices returns the slices that failures have boosted up to a round, those with the most samples first. The
-// quarantined ones come last, because the campaign has stopped investing in them.
+// boostedSlices returns the slices that failures have boosted up to a round, those with the most samples first, and then
+// the empty slice. The quarantined ones come last, because the campaign has stopped investing in them.
 func boostedSlices(d *api.Decision, round int) []api.Memory {
 	boosted := slices.Clone(d.Memory)
 
@@ -88,17 +90,14 @@ func boostedSlices(d *api.Decision, round int) []api.Memory {
 			boosted = append(boosted, api.Memory{Name: sliceName(c.Slice), Slice: c.Slice, Since: since, Samples: c.Quota})
 		}
 	}
+
+	lists.SortByDescending(boosted, func(m api.Memory) uint64 { return m.Samples })
 	if anywhere.Samples > 0 {
 		boosted = append(boosted, anywhere)
 	}
-
-	lists.SortByDescending(boosted, func(m api.Memory) float64 {
-		if m.Quarantined {
-			return 0
-		}
-		return float64(m.Samples)
-	})
-	return boosted
+	isQuarantined := func(m api.Memory) bool { return m.Quarantined }
+	quarantined := lists.Filter(boosted, isQuarantined)
+	return append(slices.DeleteFunc(boosted, isQuarantined), quarantined...)
 }
 
 // story returns the story of the slice that the request's URL names, or else of the first of boosted. It is nil if
@@ -171,6 +170,7 @@ func (f *campaignFrame) effect(ctx context.Context, round int) (e sliceEffect, _
 		curve = &curves.Slices[len(curves.Slices)-1]
 	}
 	before, later := splitAtRound(curve.Campaign, round)
+	e.Age = curves.Age
 	e.Before = before
 	if before == nil || len(later) == 0 {
 		return e, nil
@@ -184,9 +184,13 @@ func (f *campaignFrame) effect(ctx context.Context, round int) (e sliceEffect, _
 	e.Control = report.Counterpart(curve.Control, e.Newest().AccuracyPoint)
 	e.ControlName = curves.Control
 
-	overall := curves.Slices[0].Campaign
-	e.OverallBefore = lists.Find(overall, func(p *api.AccuracyPoint) bool { return modelOf(p) == modelOf(before) })
-	e.Overall.AccuracyPoint = lists.Find(overall, func(p *api.AccuracyPoint) bool { return modelOf(p) == modelOf(e.Newest().AccuracyPoint) })
+	overall := &curves.Slices[0]
+	overallOf := func(model *api.AccuracyPoint) *api.AccuracyPoint {
+		return lists.Find(overall.Campaign, func(p *api.AccuracyPoint) bool { return modelOf(p) == modelOf(model) })
+	}
+	e.OverallBefore = overallOf(before)
+	e.Overall.AccuracyPoint = overallOf(e.Newest().AccuracyPoint)
+	e.OverallControl = report.Counterpart(overall.Control, e.Newest().AccuracyPoint)
 	return e, nil
 }
 

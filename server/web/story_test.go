@@ -137,7 +137,7 @@ func TestTheStoryIsOfTheSliceWithMostSamplesThatIsStillBoosted(t *testing.T) {
 	}
 
 	got := lists.Map(boostedSlices(decision, 4), func(m api.Memory) string { return m.Name })
-	if want := []string{"part=bolt", "everything", "part=nut", "part=noise"}; !slices.Equal(got, want) {
+	if want := []string{"part=bolt", "part=nut", "everything", "part=noise"}; !slices.Equal(got, want) {
 		t.Errorf("the slices are %q, want %q", got, want)
 	}
 }

@@ -51,7 +51,7 @@ func TestACampaignsPageFollowsASliceThroughTheLoop(t *testing.T) {
 
 	evaluate(1, 80)
 	c.round("loop", 2)
-	shows("/campaigns/loop", "What the model got wrong net@1 fails on 80 examples in pool",
+	shows("/campaigns/loop", "What the model got wrong net@1 fails on 80 examples in the set pool",
 		"What Hone generated Round 2 began to boost the slice", "No later model yet")
 
 	evaluate(2, 79)
@@ -63,7 +63,7 @@ func TestACampaignsPageFollowsASliceThroughTheLoop(t *testing.T) {
 		"Overall, it went from 60.0% to 95.0% better")
 	shows("/campaigns/loop?exam=pool", "These examples also steer the campaign")
 
-	shows("/campaigns/loop/slice?where=light=low", "Failures net@3 fails on 10 examples in test", "Generated in round 2")
+	shows("/campaigns/loop/slice?where=light=low", "Failures net@3 fails on 10 examples in the set test", "Generated in round 2")
 	shows("/campaigns/loop/slice?where=light=high", "No failures")
 }
 

@@ -125,7 +125,7 @@ func TestThePagesShowTheImagesOfEachEditionOfTheFixedSetC53(t *testing.T) {
 
 	// A slice keeps the model and the set from which the user has come, although a newer model has no failures.
 	beside := html.UnescapeString(regexp.MustCompile(`/campaigns/[^"]*/slice[^"]*`).FindString(p.webPage(lost)))
-	requireOutput(t, p.webPage(beside), "c-nightly@2025-03-02 fails on", " in held-out@1", `alt="Sample test/`)
+	requireOutput(t, p.webPage(beside), "c-nightly@2025-03-02 fails on", " in the set held-out@1", `alt="Sample test/`)
 }
 
 func TestANightThatCannotSendItsTestImagesOnlyWarnsC53(t *testing.T) {

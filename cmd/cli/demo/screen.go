@@ -20,6 +20,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/sample"
+	"hone/server/report/describe"
 )
 
 // screen displays the demo's progress: bars on a terminal, plain lines otherwise. It writes to stderr if
@@ -143,7 +144,7 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 		p.Round, humanize.Thousands(p.Evaluated), humanize.Percent(p.Score.Mean))
 	if len(boosts) > 0 {
 		largest := slices.MaxFunc(boosts, func(x, y api.Component) int { return cmp.Compare(x.Quota, y.Quota) })
-		cmdutil.Paragraph(&b, "   ", largest.Reason.Sentence)
+		cmdutil.Paragraph(&b, "   ", describe.Reason(&largest))
 	}
 	b.flush(s.out)
 }

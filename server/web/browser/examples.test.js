@@ -208,7 +208,7 @@ describe("examples and models", () => {
     await push("twice@1", "hard", rows(3, false));
     const slice = "/campaigns/e.hone/slice?where=part=gear&model=twice@1";
     const page = await visit(t, slice);
-    await page.locator("#failures", { hasText: /twice@1 fails on 3 real examples in hard/ }).waitFor();
+    await page.locator("#failures", { hasText: /twice@1 fails on 3 real examples in the set hard/ }).waitFor();
     await page.goto(`${cluster.url}${slice}&set=easy`);
     await page.locator("#failures", { hasText: /twice@1 has outcomes in easy.*No failures/s }).waitFor();
     await audit(page);
