@@ -399,7 +399,7 @@ func TestSchemasAgreeWithTheParser(t *testing.T) {
 
 // Every strategy that a policy may name is in the schema, and on the page about policies.
 func TestSchemaKnowsTheStrategies(t *testing.T) {
-	const page = "../../docs/reference/steering.md"
+	const page = "../../docs/reference/keys.md"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
@@ -410,8 +410,8 @@ func TestSchemaKnowsTheStrategies(t *testing.T) {
 		if err := schema.Validate(map[string]any{"name": "p", "strategy": name}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if !regexp.MustCompile("(?m)^\\|[^|]*`" + name + "`[^|]*\\|").Match(text) {
-			t.Errorf("%s does not say what strategy %s makes more of: add a row to its table of strategies", page, name)
+		if !regexp.MustCompile(`The sampling strategy\..*\b` + name + `[,:]`).Match(text) {
+			t.Errorf("%s does not say what strategy %s makes more of: add that to the description of the key strategy", page, name)
 		}
 	}
 }
