@@ -135,7 +135,7 @@ describe("examples and models", () => {
   test("a slice shows real failures beside the samples of the first and the latest round", async (t) => {
     const page = await visit(t, "/models/e.hone@1");
     await page.locator("#slices tr", { hasText: "part=gear" }).getByRole("link", { name: "beside synthetic" }).click();
-    await until("real failures are shown", async () => (await names(page, "#tiles-real")).join() === named(29, 28, 27, 26, 25).join());
+    await until("real failures are shown", async () => (await names(page, "#tiles-failed")).join() === named(29, 28, 27, 26, 25).join());
     for (const round of [1, 2]) {
       await drawn(page.locator(`#tiles-${round} img`).first());
       for (const text of await page.locator(`#tiles-${round} img`).evaluateAll((all) => all.map((image) => image.alt)))
