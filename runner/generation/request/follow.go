@@ -165,7 +165,8 @@ func (f *Follower) describeFetching(ctx context.Context, c *api.Campaign) string
 		lines = append(lines, "The generator's files are sent when a worker needs them, "+
 			"provided that this command runs in the project's folder.")
 	}
-	return strings.Join(append(lines, "Waiting for a worker that runs this project's code: see docs/reference/sent-code.md#which-workers-generate."), "\n")
+	lines = append(lines, "Waiting for a worker that runs this project's code: see docs/reference/sent-code.md#which-workers-generate.")
+	return strings.Join(lines, "\n")
 }
 
 // suggestGenerator suggests a generator that the connected workers have, in case the name was mistyped.

@@ -31,7 +31,7 @@ func TestACachedSummaryIsCurrentOrHasItsAge(t *testing.T) {
 			if err != nil || got.Sequence != sequence || got.AgeSeconds != ageSeconds {
 				t.Errorf("%s: got %+v, %v; want sequence %d and age %d", when, got, err, sequence, ageSeconds)
 			}
-			time.Sleep(3 * time.Second)
+			synctest.Sleep(3 * time.Second)
 		}
 
 		want("at first", resultcache.Revision{Inputs: "1 sample", Sequence: 1}, 1, 0)
