@@ -330,6 +330,9 @@ func (x *installation) respond(r outsiderRequest) string {
 	if response.StatusCode == http.StatusInternalServerError {
 		x.t.Errorf("%v: %s", r, text)
 	}
+	if strings.Contains(text, `"age_seconds":`) { // the repeated reads below would outwait it
+		x.t.Errorf("%v: an outdated summary, although the request accepts none: %s", r, text)
+	}
 	if response.StatusCode == http.StatusOK && !r.reads() {
 		x.settle()
 		if strings.Contains(text, `"in_flight"`) {

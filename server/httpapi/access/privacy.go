@@ -1,6 +1,7 @@
 package access
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -20,9 +21,20 @@ import (
 // routes, and everyone in log-only mode. A token without owners may change every owner's resources, but sees no private
 // ones. An owner of "" means that the resource is not private.
 func (r *request) CanSee(owner string) bool {
+	return owner == "" || r.seesAll() || slices.Contains(r.caller.Owners, owner)
+}
+
+// Audience implements [route.Access].
+func (r *request) Audience() string {
+	if r.seesAll() {
+		return ""
+	}
+	return fmt.Sprintf("%q", r.caller.Owners)
+}
+
+func (r *request) seesAll() bool {
 	isGate := r.caller.runsGates && r.caller.sessionExpiry.IsZero() // only a browser session has this expiry
-	seesAll := r.logOnly || r.caller.Has(api.RoleOperator) || isGate || r.onWorkerRoute
-	return owner == "" || seesAll || slices.Contains(r.caller.Owners, owner)
+	return r.logOnly || r.caller.Has(api.RoleOperator) || isGate || r.onWorkerRoute
 }
 
 // kindByQueryParam maps the query parameters that name a resource, possibly as NAME@VERSION, to its kind.

@@ -47,14 +47,10 @@ func (c *routes) history(ctx context.Context, in *historyRequest) (out api.Model
 		key += fmt.Sprintf(" %q %d %d", campaign.Campaign.Name, campaign.At, campaign.Version)
 		revision.Inputs += fmt.Sprint(campaign.Round, campaign.Total)
 	}
-	atLeast := revision.Sequence
-	if route.AcceptsCached(ctx) {
-		atLeast = 0
-	}
 	read := func(ctx context.Context) (api.ModelHistory, error) {
 		return c.readHistory(ctx, line, &in.HistoryOptions)
 	}
-	out, err = resultcache.Get(ctx, &c.results, key, revision, atLeast, read)
+	out, err = shared(ctx, c, key, revision, 0, read)
 
 	out.Spaces = lists.Map(lines, func(l *history.Line) string { return l.Space.Name })
 	out.Alerts = alertsOf(line, alerts)

@@ -206,15 +206,11 @@ func cachedResult[T any](
 	parameters []any,
 	compute func(context.Context) (T, error),
 ) (T, error) {
-	if !route.AcceptsCached(ctx) {
-		atLeast = revision.Sequence
-	}
-
 	var zero T
 	key := fmt.Sprintf("%T %q %d %d %d %#v",
 		zero, subject.Campaign.Name, subject.created, subject.epoch, subject.Space.Version, parameters)
-	result, err := resultcache.Get(ctx, &c.results, key, revision, atLeast, func(ctx context.Context) (out dated[T], err error) {
-		out = dated[T]{inputs: revision.Inputs, at: time.Now()}
+	result, err := shared(ctx, c, key, revision, atLeast, func(ctx context.Context) (out dated[T], err error) {
+		out = dated[T]{revision: revision, at: time.Now()}
 		schema, known := c.schemas.Load(subject.Space.Name)
 		if !known {
 			name, err := api.Schema(ctx, subject.Query, subject.Space.Name, subject.Sequence)
@@ -229,17 +225,29 @@ func cachedResult[T any](
 	})
 
 	aged, hasAge := any(&result.value).(interface{ SetAge(time.Duration) })
-	if hasAge && err == nil && result.inputs != revision.Inputs {
+	isOutdated := result.revision.Inputs != revision.Inputs && result.revision.Sequence <= revision.Sequence
+	if hasAge && err == nil && isOutdated {
 		aged.SetAge(time.Since(result.at))
 	}
 	return result.value, err
 }
 
-// dated is a result with the inputs and the time of its computation.
+// shared returns a result from the cache of the caller's audience. Audiences share nothing, since even the age of a
+// result would reveal that another one sees more (C39). The result is current unless the request accepts an older one.
+func shared[T any](
+	ctx context.Context, c *routes, key string, revision resultcache.Revision, atLeast uint64, compute func(context.Context) (T, error),
+) (T, error) {
+	if !route.AcceptsCached(ctx) {
+		atLeast = revision.Sequence
+	}
+	return resultcache.Get(ctx, &c.results, route.AccessOf(ctx).Audience()+" "+key, revision, atLeast, compute)
+}
+
+// dated is a result with the revision and the time of its computation.
 type dated[T any] struct {
-	value  T
-	inputs string
-	at     time.Time
+	value    T
+	revision resultcache.Revision
+	at       time.Time
 }
 
 type passRatesRequest struct {

@@ -36,6 +36,8 @@ type Access interface {
 	// CanSee reports whether the caller may see what is private to an owner (C39). Everybody sees the owner "". It
 	// takes no lock.
 	CanSee(owner string) bool
+	// Audience is equal for callers only if they see the same resources. Such callers may share cached results.
+	Audience() string
 	// ReadProtected returns an error unless the caller may read the records of a protected dataset (C31).
 	ReadProtected(dataset string) error
 	// Redeem uses up the caller's token if it is a one-time token, and returns an error if another holder has done
@@ -74,5 +76,6 @@ func (unrestricted) Caller() api.Caller {
 func (unrestricted) Require(api.Role, string) error                           { return nil }
 func (unrestricted) RequireOwner(context.Context, Kind, string, string) error { return nil }
 func (unrestricted) CanSee(string) bool                                       { return true }
+func (unrestricted) Audience() string                                         { return "" }
 func (unrestricted) ReadProtected(string) error                               { return nil }
 func (unrestricted) Redeem(context.Context, string) error                     { return nil }
