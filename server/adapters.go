@@ -23,6 +23,7 @@ import (
 	"hone/loop"
 	"hone/server/flight"
 	"hone/server/history"
+	"hone/server/resultcache"
 )
 
 // outcomeParts writes ingest's parts (files of rows) under the open epoch, which garbage collection spares (C18).
@@ -193,14 +194,18 @@ type queries struct {
 
 // Query runs a user's SQL in the sandbox, and internal SQL without it.
 func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
-	run := q.TrustedQuery
-	if !q.internal {
-		run = func(ctx context.Context, query string, atLeast uint64) (analytics.Result, error) {
-			return q.View.Query(ctx, query, atLeast, 0)
-		}
+	if q.internal {
+		result, err := q.TrustedQuery(ctx, query, atLeast)
+		return tableOf(ctx, result, err)
 	}
+	return resultcache.Query(ctx, query, atLeast, func() (api.Table, error) {
+		result, err := q.View.Query(ctx, query, atLeast, 0)
+		return tableOf(ctx, result, err)
+	})
+}
 
-	result, err := run(ctx, query, atLeast)
+// tableOf converts a query's result and error to those of the API.
+func tableOf(ctx context.Context, result analytics.Result, err error) (api.Table, error) {
 	if err != nil {
 		return api.Table{}, withoutRetry(ctx, err)
 	}

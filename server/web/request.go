@@ -39,6 +39,9 @@ const requestTimeout = 30 * time.Second
 // same credentials, and identify widens it.
 func (h *Handler) newRequest(r *http.Request, t *tick) (*request, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	if r.Method == http.MethodGet {
+		ctx = resultcache.SharingQueries(ctx)
+	}
 	tr := &transport{api: h.API, visitor: r, tick: t, audience: credentials(r)}
 	client := *h.client
 	client.HTTP = &http.Client{Transport: tr}

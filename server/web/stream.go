@@ -97,7 +97,7 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool
 		content, err = r.content(v)
 	default:
 		// The first stream of an audience renders the page for all. A failed or interrupted rendering is not shared.
-		content, err = t.pages.do(r.transport.audience+r.URL.RequestURI(), func() ([]byte, bool, error) {
+		content, err = t.pages.Do(r.Context(), r.transport.audience+r.URL.RequestURI(), func() ([]byte, bool, error) {
 			content, err := r.content(v)
 			return content, err == nil && r.Context().Err() == nil, err
 		})

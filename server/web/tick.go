@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"hone/server/resultcache"
 )
 
 // The interval between ticks is costFactor times the time that a tick's renderings take, within these bounds. Open
@@ -17,8 +19,8 @@ const (
 // tick is the period for which streams share API responses and rendered pages.
 type tick struct {
 	end       time.Time
-	responses memo[*response]
-	pages     memo[[]byte]
+	responses resultcache.Memo[*response]
+	pages     resultcache.Memo[[]byte]
 
 	mu sync.Mutex
 	// active counts the renderings in progress, since start. busy is the time during which there were any.
@@ -77,32 +79,4 @@ func (s *ticks) current() *tick {
 	interval := costFactor * slices.Min(s.costs[:])
 	s.last = &tick{end: now.Add(min(max(interval, minInterval), maxInterval))}
 	return s.last
-}
-
-// memo computes each key's value once, for all callers.
-type memo[T any] struct{ entries sync.Map }
-
-type memoEntry[T any] struct {
-	done   chan struct{}
-	value  T
-	shared bool
-}
-
-// do returns the value of a key, and computes it if no other caller has. If compute says that its value cannot be
-// shared, for example because its caller has disconnected, the other callers compute their own.
-func (m *memo[T]) do(key string, compute func() (value T, shared bool, err error)) (value T, err error) {
-	stored, exists := m.entries.LoadOrStore(key, &memoEntry[T]{done: make(chan struct{})})
-	entry := stored.(*memoEntry[T])
-	if !exists {
-		defer close(entry.done)
-		entry.value, entry.shared, err = compute()
-		return entry.value, err
-	}
-
-	<-entry.done
-	if entry.shared {
-		return entry.value, nil
-	}
-	value, _, err = compute()
-	return value, err
 }

@@ -30,8 +30,8 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	var recorded *response
 	var err error
 	if t.tick != nil && r.Method == http.MethodGet {
-		// do runs the function once per key, and shares its result if the bool is true.
-		recorded, err = t.tick.responses.do(t.audience+"\n"+r.URL.RequestURI(), func() (*response, bool, error) {
+		// Do runs the function once per key, and shares its result if the bool is true.
+		recorded, err = t.tick.responses.Do(r.Context(), t.audience+"\n"+r.URL.RequestURI(), func() (*response, bool, error) {
 			recorded, err := t.serve(r)
 			return recorded, err == nil && recorded.status == http.StatusOK, err
 		})
