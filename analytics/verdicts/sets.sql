@@ -30,6 +30,11 @@ WITH compared AS (
 	SELECT unnest(map_keys(trained_rounds)) FROM compared
 	UNION
 	SELECT split_part(data, '@', 1) FROM training_data
+), counted AS MATERIALIZED (
+	-- The view is read once, because planning it takes longer than the rest of the query.
+	FROM main.campaign_models
+	SEMI JOIN involved USING (campaign)
+	WHERE counts
 ), steering AS (
 	-- The sets that the involved campaigns learn from and, if a round used them, the time of its decision.
 	SELECT *, {set_name} AS steering_set
@@ -42,22 +47,19 @@ WITH compared AS (
 		)
 		WHERE eval_set <> ''
 		UNION
-		SELECT campaign, campaign_models.eval_set, decided_at
-		FROM main.campaign_models
+		SELECT campaign, counted.eval_set, decided_at
+		FROM counted
 		JOIN main.evidence_models USING (campaign, model_line, model_version)
 		JOIN main.rounds USING (campaign, round)
-		WHERE counts
 	)
 	SEMI JOIN involved USING (campaign)
 ), will_steer AS (
 	-- The sets whose outcomes count in a round that is not decided yet.
 	SELECT {set_name} AS steering_set
-	FROM main.campaign_models
-	SEMI JOIN involved USING (campaign)
+	FROM counted
 	SEMI JOIN (
 		FROM main.campaigns WHERE state IN ('running', 'paused') AND round < coalesce(nullif(rounds, 0), round + 1)
 	) USING (campaign)
-	WHERE counts
 ), tilted AS (
 	FROM main.campaigns
 	SEMI JOIN involved USING (campaign)

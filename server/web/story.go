@@ -176,8 +176,9 @@ func (f *campaignFrame) effect(ctx context.Context, round int) (e sliceEffect, _
 		return e, nil
 	}
 
-	for _, point := range downsample(later, 2) {
-		if err := e.compare(ctx, f.r, &point); err != nil {
+	shown := downsample(later, 2)
+	for i := range shown {
+		if err := e.compare(ctx, f.r, &shown[i], i == len(shown)-1); err != nil {
 			return e, err
 		}
 	}
@@ -194,8 +195,8 @@ func (f *campaignFrame) effect(ctx context.Context, round int) (e sliceEffect, _
 	return e, nil
 }
 
-// compare adds a later model, and replaces the overall change, the fixed examples and the note with its own.
-func (e *sliceEffect) compare(ctx context.Context, r *request, point *api.AccuracyPoint) error {
+// compare adds a later model. The newest also provides the overall change, the note and the fixed examples.
+func (e *sliceEffect) compare(ctx context.Context, r *request, point *api.AccuracyPoint, isNewest bool) error {
 	models, err := r.findModels(ctx, modelOf(point), modelOf(e.Before), point.EvalSet)
 	if err != nil {
 		return err
@@ -206,6 +207,10 @@ func (e *sliceEffect) compare(ctx context.Context, r *request, point *api.Accura
 	}
 
 	e.Later = append(e.Later, laterModel{point, examplesURL(point, e.Before, r.slice()), changeBadge(impact.Slices)})
+	if !isNewest {
+		return nil
+	}
+
 	e.Overall = laterModel{URL: examplesURL(point, e.Before, nil)}
 	if impact.Everything.Examples > 0 {
 		e.Overall.Change = changeBadge([]api.ImpactSlice{impact.Everything})
@@ -217,11 +222,8 @@ func (e *sliceEffect) compare(ctx context.Context, r *request, point *api.Accura
 		e.Note = "The models were evaluated on different examples. A set under fixed_evaluation shows smaller changes."
 	case !impact.HeldOut:
 		e.Note = "These examples also steer the campaign, so the gain may be overstated."
-	default:
-		e.Note = ""
 	}
 
-	e.Fixed = nil
 	if !impact.Paired {
 		return nil
 	}
