@@ -183,6 +183,10 @@ func (m *tormentor) fillWorkers() {
 	m.say("%v", names)
 	m.duringCampaign(func() {
 		for _, name := range names {
+			m.await(name+"'s first connection", func() error { // on a full disk, a new worker refuses to start
+				_, err := m.client.Worker(m.ctx, name)
+				return err
+			})
 			free := m.fillDisk(m.data(name))
 			defer free()
 		}

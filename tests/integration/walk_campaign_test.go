@@ -17,7 +17,7 @@ const (
 	walkCampaign = "{name: c, space: shapes, policy: signed, generator: shapes, seed: 7, samples: 120, rounds: 3, " +
 		"evaluation: {target: 10}, learn_from: [{model_line: net}]}"
 	shortCampaign = "{name: short, space: shapes, policy: flat, generator: shapes, seed: 8, samples: 30, rounds: 3, " +
-		"learn_from: [{model_line: quick}], until: [{spend: {gpu_hours: 0.00000001}}]}"
+		"learn_from: [{model_line: quick}], until: [{failure: {at_most: 0.5}}]}"
 )
 
 var campaignEvents = []walkEvent{
