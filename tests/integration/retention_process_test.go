@@ -138,8 +138,8 @@ func erasePerson(s signals, lake string, nodes map[string]string) {
 	s.try("", 0, "only for identical samples: secret;", "sample", "erase", "--space", "shapes", "--where", byName, "--dry-run")
 	s.try("", cmdutil.ExitUsage, "pass --yes", "sample", "erase", digest, "--reason", "request 7")
 	s.try("", 0, "rows 2 of models net@1 evidence 1 object", "sample", "erase", digest, "--reason", "request 7", "--yes")
-	s.try("", 0, "rows 7", "outcomes", "delete", "--space", "shapes", "--where", byGroup, "--reason", "request 7", "--yes")
-	s.try("", 0, "rows 1", "outcomes", "delete", "--space", "shapes", "--table", "observations", "--where", byGroup, "--reason", "request 7", "--yes")
+	// Seven outcomes and one observation.
+	s.try("", 0, "rows 8", "outcomes", "delete", "--space", "shapes", "--where", byGroup, "--reason", "request 7", "--yes")
 	s.try("", cmdutil.ExitConflict, "already erased", "sample", "erase", digest, "--reason", "again", "--yes")
 
 	// The leader dies after it has rewritten the second object, and before it proposes that.
