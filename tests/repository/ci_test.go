@@ -67,6 +67,8 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 		"moved file":       {script: "git mv deploy/build build", want: "run  deploy: deploy/build has changed"},
 		"PyTorch code":     {script: listTorch + "echo import torch >python/a.py", want: "run  clients: python/a.py"},
 		"other Python":     {script: listTorch + "echo import json >python/a.py", want: "skip clients:"},
+		"a first guide":    {script: "commit docs/training-jobs.md", want: "run  clients: docs/training-jobs.md"},
+		"another page":     {script: "commit docs/rules.md", want: quick},
 		"one race package": {script: "commit coordinator/gate/gatepool/a.go", want: "race detector: coordinator/gate/gatepool\n"},
 		"HTTP handler":     {script: "commit server/httpapi/a/a.go", want: "skip race-servers: server/httpapi/a/a.go has changed"},
 		"packaging":        {script: "commit pyproject.toml", want: " python install\n"},
