@@ -39,6 +39,7 @@ var campaignEvents = []walkEvent{
 			"/campaigns/c/samples/r1-t0-i0-a0#datasets": {"c@1"},
 			"/campaigns/c/samples/r1-t0-i0-a0#models":   {"net@c.1"},
 			"/campaigns/c/decisions#overrides":          {"No pins or bans"},
+			"/campaigns/c/decisions#proposal":           {"See how each round was decided."},
 		},
 	},
 	{
