@@ -55,6 +55,8 @@ type modelView struct {
 	allSets  []string
 	// controls are the versions that the model can be compared with.
 	controls []string
+	// awaitsGate is set if the examples are listed while gate is being computed.
+	awaitsGate bool
 	// gate is the result of "hone model compare", if the page shows that.
 	gate *verdicts.Gate
 }
@@ -91,6 +93,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	}
 	if view.Obstacle == "" {
 		view.compareVersions()
+		view.listEarly(ctx)
 		if view.Comparison != nil {
 			return view, nil
 		}
@@ -198,51 +201,6 @@ func (v *modelView) chooseSet(ctx context.Context) (err error) {
 	v.selection.EvalSet = v.shownSet.Name
 	return nil
 }
-
-// compareVersions compares two sealed versions of one line as "hone model compare" does, and selects the set of that
-// comparison. If the models share no examples, the page lists those of its model alone. The command knows no choice of a
-// task, and the arms of an experiment have their own verdict, so [modelView.summarise] compares those itself.
-func (v *modelView) compareVersions() {
-	isSuccessor := v.Control != nil && v.Control.ModelLine == v.ModelLine && v.Control.Sealed && v.Sealed
-	if !isSuccessor || v.selection.Task != nil {
-		return
-	}
-
-	scope := verdicts.Scope{Space: v.selection.Space.Name, EvalSet: v.selection.EvalSet}
-	key := []any{scope.Space, scope.EvalSet, v.selection.Space.Version}
-	var comparison deferred[*verdicts.Gate]
-	loader := v.r.deferredLoader()
-	comparison.load(loader, func(ctx context.Context) (*verdicts.Gate, error) {
-		return cachedForModels(ctx, v.r, v.compared, key, func(ctx context.Context) (*verdicts.Gate, error) {
-			gate, err := verdicts.Versions(ctx, v.r.API, [2]string{v.Control.Name, v.Name}, scope)
-			_, err = verdicts.Obstacle(err)
-			return gate, err
-		})
-	})
-	loader.wait()
-	if comparison.Value == nil {
-		v.Comparison = &comparison
-		return
-	}
-
-	// Without a comparison of accuracies, the page may still have examples to list, and otherwise names the obstacle.
-	gate := *comparison.Value
-	isAccuracy := func(s verdicts.GatedSet) bool { return s.Metric == "" }
-	if gate == nil || (len(gate.Sets) > 0 && !slices.ContainsFunc(gate.Sets, isAccuracy)) {
-		return
-	}
-
-	v.gate = gate
-	if !gate.Paired {
-		v.selection.Sides[0] = nil
-	}
-	if !strings.Contains(gate.EvalSet, ", ") { // a list has a set for each model
-		v.selection.EvalSet = gate.EvalSet
-	}
-}
-
-// IsUnpaired reports whether the two models are compared on different examples.
-func (v *modelView) IsUnpaired() bool { return v.gate != nil && !v.gate.Paired }
 
 // inspect returns the set to show. For a single model, the default is a set with real examples.
 func (v *modelView) inspect(ctx context.Context) (verdicts.Set, error) {
@@ -360,10 +318,12 @@ func loadModel(r *request) (page, error) {
 
 	// The summary and the confusion matrix count the whole set, so the page does not wait long for them.
 	loader := r.deferredLoader()
-	v.Summary.load(loader, func(ctx context.Context) (modelSummary, error) {
-		return cachedForModels(ctx, r, v.compared,
-			[]any{v.shownSet, r.query("set"), r.query("task"), v.selection.Space.Version}, v.summarise)
-	})
+	if !v.awaitsGate {
+		v.Summary.load(loader, func(ctx context.Context) (modelSummary, error) {
+			return cachedForModels(ctx, r, v.compared,
+				[]any{v.shownSet, r.query("set"), r.query("task"), v.selection.Space.Version}, v.summarise)
+		})
+	}
 	v.Classes.load(loader, v.classes)
 	v.Confusion.load(loader, func(ctx context.Context) (confusionView, error) { return v.confusion(ctx, listing) })
 	v.Trainings, err = r.trainings(loader, v.isTrialOf)

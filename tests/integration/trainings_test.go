@@ -299,6 +299,26 @@ func TestAnExperimentHasAVerdictInEachDeclaredSlice(t *testing.T) {
 	c.expect("experiment show trial", 0, "dark light=low 60 100.0 % 33.3 % +66.7 (", ") better", "60 33.3 % 33.3 % +0.0", "undecided")
 }
 
+func TestExamplesThatTwoModelsShareAreListedBeforeTheirComparison(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := newCrew(t, patient(t))
+	c.start("server")
+	c.put(shapes.SpaceDocument, nil, nil)
+	for version, failures := range map[string]int{"1": 30, "2": 10} {
+		rows := lists.Tabulate(100, func(i int) string { return fmt.Sprintf(`{"example":"e%d","correct":%t}`, i, i >= failures) })
+		options := api.OutcomesOptions{Space: "shapes", Model: "net@" + version, EvalSet: "test"}
+		_, err := c.client.PostOutcomes(c.ctx, options, strings.NewReader(strings.Join(rows, "\n")))
+		noError(t, err)
+		_, err = c.client.SealModel(c.ctx, "net", version, 100)
+		noError(t, err)
+	}
+
+	pages := &trial{crew: c}
+	pages.page("/models/net@2?vs=net@1", "Fixed 20")
+	pages.page("/models/net@2?vs=net@1&wait=1", "Fixed 20", "Paired by example on test", "+20.0 points")
+}
+
 // The fixed set's samples are posted under its own name, and under another.
 func TestAFixedEvaluationSetPairsRoundsAndNeverSteers(t *testing.T) {
 	long.Medium(t)
