@@ -42,8 +42,8 @@ type Set struct {
 // isHeldOut reports whether the set may be called held out.
 func (s *Set) isHeldOut() bool { return s.Used == "" && !s.Steers }
 
-// IsPaired reports whether [Request.Inspect] has found one outcome of every model on each example.
-func (s *Set) IsPaired() bool { return s.oneOutcomePerExample }
+// HasOneOutcomePerExample reports whether [Request.Inspect] has found one outcome of every model on each example.
+func (s *Set) HasOneOutcomePerExample() bool { return s.oneOutcomePerExample }
 
 // Of returns the set's name for one model.
 func (s *Set) Of(m Model) string {

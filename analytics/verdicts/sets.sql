@@ -31,7 +31,7 @@ WITH compared AS (
 	UNION
 	SELECT split_part(data, '@', 1) FROM training_data
 ), counted AS MATERIALIZED (
-	-- The view is read once, because planning it takes longer than the rest of the query.
+	-- The view is read once, because DuckDB plans it again for each reference.
 	FROM main.campaign_models
 	SEMI JOIN involved USING (campaign)
 	WHERE counts

@@ -6,6 +6,8 @@
 // does not wait. A computation outlives the request that started it, by at most a minute, so a page can be sent without
 // the result and ask again.
 //
+// [Memo] and [Query] share results without revisions, for as long as one request or one update of pages lasts.
+//
 // # Failures
 //
 // An error is cached like a result, except loop.ErrUnavailable, which leaves the previous result in place. [Get] also

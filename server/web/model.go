@@ -55,7 +55,7 @@ type modelView struct {
 	allSets  []string
 	// controls are the versions that the model can be compared with.
 	controls []string
-	// awaitsGate is set if the examples are listed while gate is being computed.
+	// awaitsGate is set if the examples are listed while the comparison in the field gate is being computed.
 	awaitsGate bool
 	// gate is the result of "hone model compare", if the page shows that.
 	gate *verdicts.Gate

@@ -58,8 +58,8 @@ func (v *modelView) listEarly(ctx context.Context) {
 		return
 	}
 	probe := *v
-	if err := probe.chooseSet(ctx); err != nil || !probe.shownSet.IsPaired() {
-		return // the comparison names the cause
+	if err := probe.chooseSet(ctx); err != nil || !probe.shownSet.HasOneOutcomePerExample() {
+		return // the page waits for the comparison, which also reports any error
 	}
 
 	v.Summary.Retry = v.Comparison.Retry

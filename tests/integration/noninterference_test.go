@@ -370,7 +370,7 @@ func TestPrivateDataChangesNoResponseC39(t *testing.T) {
 
 	succeeded := map[string]bool{}
 	compare := func(r outsiderRequest) {
-		if strings.HasPrefix(r.line, "GET /v1/campaigns/demo") {
+		if strings.HasPrefix(r.line, "GET ") {
 			other.send(other.tokens["alpha"], r.line, "") // an insider fills the caches
 		}
 
